@@ -53,6 +53,11 @@ or the bad commit does not fail, 3 the harness failed.`,
 				return err
 			}
 			*status = bisectStatus[result.Outcome]
+			if result.Outcome == bisect.Found {
+				if err := bisect.AddToReports(options.Run, reports.Lines(result.String())); err != nil {
+					result.Notes = append(result.Notes, "the reports of the run do not name the commit: "+err.Error())
+				}
+			}
 			if wantsJSON(cmd) {
 				return printJSON(cmd.OutOrStdout(), "the result", result)
 			}
@@ -62,6 +67,9 @@ or the bad commit does not fail, 3 the harness failed.`,
 	cmd.Flags().StringVar(&options.Good, "good", "", "commit that does not have the bug")
 	cmd.Flags().StringVar(&options.Bad, "bad", "", "commit that has the bug (default: the one that the run has tested)")
 	cmd.Flags().DurationVar(&options.Budget, "budget", bisect.DefaultBudget, "time for all builds and tests")
+	// Only checker nightly passes this flag.
+	cmd.Flags().DurationVar(&options.BuildTime, "build-time", 0, "time for builds that does not count towards --budget")
+	cmd.Flag("build-time").Hidden = true
 	addJSONFlag(cmd, "print the result as JSON")
 	addQuietFlag(cmd)
 	return cmd

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -45,6 +46,8 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
 			if err := completeComparison(cmd, systems, &options); err != nil {
 				return err
 			}
+			runs := len(options.Systems) * len(options.Workloads) * options.Repeat
+			mentionServe(cmd, options.Plan.Runs, time.Duration(runs)*options.Plan.TimeLimit)
 			comparison, worst, err := compare.Run(cmd.Context(), options, progressTo(cmd, cmd.ErrOrStderr()))
 			if err != nil {
 				return err

@@ -94,6 +94,9 @@ func explore(
 	status *harness.Status,
 ) error {
 	setProgress(cmd, &options)
+	if options.After == nil && workers.count == 0 && workers.pod == nil { // a night has mentioned it
+		mentionServe(cmd, options.Plan.Runs, options.Budget)
+	}
 	result, err := runExploration(cmd, workers, options)
 	if result == nil || err != nil && len(result.Failures) == 0 {
 		return err
@@ -134,6 +137,10 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o hunt.Explorati
 	if workers.count == 0 {
 		o.Progress = func(tests, failures int) {
 			workers.pod.Report(jobs.Progress{Done: tests, Findings: failures})
+		}
+		if o.After != nil && wantsJSON(cmd) {
+			// The night that has started this search reads the results so far. If it has ended, nobody needs them.
+			o.Interim = func(e *reports.Exploration) { _ = printJSON(cmd.OutOrStdout(), "the result so far", e) }
 		}
 		return hunt.Explore(cmd.Context(), o)
 	}

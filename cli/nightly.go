@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"io"
 	"os"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -52,7 +54,7 @@ A night first repeats the failures of the last one in <runs>, and says which are
 new, still there or gone. It looks for the commit of each new failure.
 
 The results are in <runs>/nightly/<time>: index.html, junit.xml, summary.md and
-nightly.json. They are updated after each test.
+nightly.json. They have each failure as soon as it is found.
 
   checker nightly --search --system mine.yaml --budget 1h
   checker nightly --only 'etcd-*' --budget 1h
@@ -247,6 +249,9 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	if err != nil {
 		return nil, "", fmt.Errorf("find the program of the checker: %w", err)
 	}
+	if flags.workers.pod == nil {
+		mentionServe(cmd, flags.runs, matrix.Budget)
+	}
 	ctx, stop := context.WithCancel(cmd.Context())
 	defer stop()
 	return nightly.Run(ctx, nightly.Options{
@@ -254,6 +259,13 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 		Resume: flags.resume, Checker: program, IsWorker: flags.workers.pod != nil,
 		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, textOutput(cmd)),
 		Prepare: func(ctx context.Context, plan *harness.Plan) error {
+			if plan.Cluster == "docker" && !flags.search { // the output of a single run is not shown
+				deploy.AnnounceRemains(ctx)
+			}
+			if plan.Cluster == virtual.Cluster { // it needs the simulator, and not the program of real nodes
+				_, err := harness.Describe(ctx, *plan)
+				return err
+			}
 			_, err := harness.TraitsOf(ctx, plan)
 			return err
 		},

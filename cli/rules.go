@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -51,6 +53,9 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 				return err
 			}
 			setProgress(cmd, &options)
+			if len(names) == 0 { // all rules take minutes
+				mentionServe(cmd, options.Plan.Runs, cmp.Or(options.RulesBudget, time.Hour))
+			}
 			result, err := hunt.Rules(cmd.Context(), options, names...)
 			if err != nil {
 				return err

@@ -70,6 +70,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 				return err
 			}
 			progress := progressTo(cmd, textOutput(cmd))
+			mentionServe(cmd, plan.Runs, plan.TimeLimit)
 			again := newRerun(cmd, plan)
 			judgement, report, err := harness.Run(cmd.Context(), plan, progress, isTerminal(progress))
 			if err != nil {

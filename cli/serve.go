@@ -3,11 +3,13 @@ package cli
 import (
 	"fmt"
 	"net"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/serve"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func newServe() *cobra.Command {
@@ -16,7 +18,8 @@ func newServe() *cobra.Command {
 		Use:   "serve",
 		Short: "Browse runs on web pages",
 		Long: `Serve web pages with all runs: a list with search and filters, reports, files,
-comparisons of two runs, trends, and live progress. The pages are read-only.
+comparisons of two runs, trends, and the live progress of runs, searches and
+nights. The pages are read-only.
 
   checker serve                         on localhost, port 8080 or the next free
   checker serve --listen 0.0.0.0:8080   for other machines, without a password`,
@@ -50,4 +53,16 @@ comparisons of two runs, trends, and live progress. The pages are read-only.
 		" or the next free port)")
 	cmd.Flags().String("runs", "", "directory of runs (default that of checker run)")
 	return cmd
+}
+
+// mentionServe names the live view, if a command whose results go to runs may take more than a minute.
+func mentionServe(cmd *cobra.Command, runs string, length time.Duration) {
+	if length <= time.Minute {
+		return
+	}
+	command := reports.Program() + " serve"
+	if runs != harness.DefaultPlan().Runs {
+		command += " --runs " + reports.ShellWord(runs)
+	}
+	fmt.Fprintln(progressTo(cmd, cmd.ErrOrStderr()), "to watch in a browser:", reports.Lines(command))
 }

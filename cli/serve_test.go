@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 )
@@ -42,5 +43,17 @@ func TestServePrintsItsAddressAndStops(t *testing.T) {
 	stop()
 	if err := <-ended; err != nil {
 		t.Errorf("it ended with %v", err)
+	}
+}
+
+func TestOnlyALongCommandNamesTheLiveView(t *testing.T) {
+	for length, want := range map[time.Duration]string{time.Minute: "", time.Hour: " serve --runs 'my runs'\n"} {
+		var out strings.Builder
+		cmd := newServe()
+		cmd.SetErr(&out)
+		mentionServe(cmd, "my runs", length)
+		if got := out.String(); !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q at its end", length, got, want)
+		}
 	}
 }

@@ -18,6 +18,8 @@ type Exploration struct {
 	Verdict  string `json:"verdict" mask:"-"`
 	Status   int    `json:"status"` // exit status
 	Headline string `json:"headline"`
+	// InProgress is true if the search had not ended when this was written. It remains so if the search is killed.
+	InProgress bool `json:"inProgress,omitempty"`
 
 	Name     string        `json:"name" mask:"-"`
 	System   string        `json:"system" mask:"-"`
@@ -63,6 +65,8 @@ type Exploration struct {
 	Notes       []string     `json:"notes,omitempty"`
 	Advice      []string     `json:"advice,omitempty"`  // what the user could add to search deeper
 	LeftOut     []string     `json:"leftOut,omitempty"` // the kinds of tests that the search has avoided
+	// Suspects has the violations that the search could neither count nor excuse. Each has a Doubt.
+	Suspects []Failure `json:"suspects,omitempty"`
 	// SetAside says what looked like a violation, but also happens without faults or breaks no promise of the system.
 	SetAside []string `json:"setAside,omitempty"`
 	// FirstWarnings has the first warning of each kind, and Caveats has the notes which say that a test checked less than
@@ -143,6 +147,8 @@ type Failure struct {
 	Run      *Run          `json:"-" mask:"-"`
 	// Changed has a line for each changed line of the source that the evidence of the failure names.
 	Changed string `json:"changed,omitempty"`
+	// Doubt says why the violation of a suspect does not count.
+	Doubt string `json:"doubt,omitempty"`
 	// Release says whether the release fails the same test, if the search has tested a working copy.
 	Release string `json:"release,omitempty"`
 	// LikelyCause says what went wrong in the system, and Mechanism is the same for all failures of one bug. Each is
@@ -278,6 +284,9 @@ func (e *Exploration) covered() []Field {
 	}
 	fields = append(fields, c.codeFields()...)
 	fields = append(fields, e.knownFields()...)
+	for _, f := range e.Suspects {
+		fields = append(fields, Field{"suspect", fmt.Sprintf("%s: %s\n%s", f.Title, f.Doubt, f.Report)})
+	}
 	for _, u := range e.Undecided {
 		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
 			short(oneLine(u.Example), 300), u.Report)})
@@ -400,15 +409,7 @@ func (e *Exploration) WriteSummary(w io.Writer) error {
 	e = mask.Record(e)
 	var b strings.Builder
 	writeHeading(&b, e.Verdict, e.Name, e.Headline)
-	e.writeLostChecks(&b)
-	e.Coverage.Changed.writeMarkdown(&b)
-	writeWarnings(&b, e.Warnings)
-	b.WriteString("\n")
-	for i, f := range e.Failures {
-		fmt.Fprintf(&b, "%d. **%s**\n", i+1, markdown(f.Title, 200))
-	}
-	b.WriteString("\n")
-	writeList(&b, e.covered(), 1000)
+	e.Summary().writeMarkdown(&b)
 	fmt.Fprintf(&b, "\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
 	e.Rules.writeMarkdown(&b)
 	for _, f := range e.Failures {

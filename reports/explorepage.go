@@ -73,7 +73,7 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		Exploration: e,
 		Style:       template.CSS(pageStyle()), // the style is ours
 		Changed:     e.Coverage.Changed.view(),
-		Lost:        e.describeLostChecks(),
+		Lost:        describeLostChecks(e.LostChecks),
 		Origin:      dateAndCommit(e.Started, cmp.Or(e.Commit, e.Job.Commit)),
 		Tried:       lists.Filter(e.Rules, func(r Rule) bool { return !r.isUntried() }),
 		Untried:     lists.Filter(e.Rules, Rule.isUntried),

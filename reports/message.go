@@ -2,7 +2,6 @@ package reports
 
 import (
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
@@ -36,7 +35,7 @@ func WriteNightMessage(w io.Writer, n *Night) error {
 	const most = 5
 	n = mask.Record(n)
 	lines := []string{sign(n.Verdict()) + " " + n.Headline()}
-	failures := slices.Concat(n.failures(), n.closed())
+	failures := n.listed()
 	for _, g := range failures[:min(most, len(failures))] {
 		lines = append(lines, "• "+g.First.Title()+", "+g.Label()+": "+chatText(g.What()))
 		if g.Failure != nil && g.isNew() {

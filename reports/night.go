@@ -111,9 +111,13 @@ type NightTest struct {
 	Took    time.Duration `json:"took,omitempty"`   // of all runs
 	// Search is the directory of the test's search below the store, explore/<time>; empty if the test is one run.
 	Search string `json:"search,omitempty" mask:"-"`
-	// OtherSearch is the directory of a second search, and Tested says what both have covered.
+	// OtherSearch is the directory of a second search, and Tested says what all of them have covered.
 	OtherSearch string `json:"otherSearch,omitempty" mask:"-"`
 	Tested      string `json:"tested,omitempty"`
+	// Searches has the summary of each search, including one that is in progress or could not run.
+	Searches []SearchSummary `json:"searches,omitempty"`
+	// Activity says what the test was last doing, until it has an outcome.
+	Activity string `json:"activity,omitempty"`
 
 	// Commit and Branch are checked out where the system file or the working copy is, and Modified is true if a file
 	// differs from that commit. LastCommit is that of the last night in which the test was decided.
@@ -126,6 +130,8 @@ type NightTest struct {
 	// Failures and Rotation are what the next night continues from.
 	Failures []*NightFailure `json:"failures,omitempty"`
 	Rotation *Rotation       `json:"rotation,omitempty"`
+	// Suspects has the violations that no search has decided yet. Each night tries them again.
+	Suspects []*NightFailure `json:"suspects,omitempty"`
 }
 
 // NightRun is a run of a test.
@@ -231,6 +237,8 @@ func (n *Night) Headline() string {
 	case len(failures) > 0 && (onlySearches || red == 0):
 		states := countStates(failures, FailureNew, FailureFirstSeen, FailureRemains, FailureUndecided)
 		parts = append(parts, plural(len(failures), "failure")+": "+states)
+	case ran == 0 && n.Ran() == 0 && len(n.tested())+len(n.activities()) > 0:
+		parts = append(parts, "No failure so far")
 	case ran == 0:
 		parts = append(parts, "No test ran")
 	case red > 0:
@@ -245,9 +253,7 @@ func (n *Night) Headline() string {
 	if closed := countStates(n.closed(), FailureGone, FailureDropped); closed != "" {
 		parts = append(parts, closed)
 	}
-	if len(n.Orphans) > 0 {
-		parts = append(parts, plural(len(n.Orphans), "failed test")+" no longer run")
-	}
+	parts = append(parts, n.doubts()...)
 	counted := func(tests int) string {
 		switch {
 		case !onlySearches:
@@ -270,6 +276,20 @@ func (n *Night) Headline() string {
 		parts = append(parts, plural(c, "harness failure"))
 	}
 	return strings.Join(parts, "; ") + "."
+}
+
+// doubts returns the parts of the headline that say what the night may have missed.
+func (n *Night) doubts() (parts []string) {
+	if suspects := n.suspects(); len(suspects) > 0 {
+		parts = append(parts, plural(len(suspects), "undecided failure"))
+	}
+	if len(n.Orphans) > 0 {
+		parts = append(parts, plural(len(n.Orphans), "failed test")+" no longer run")
+	}
+	if lost := n.lostChecks(); len(lost) > 0 {
+		parts = append(parts, plural(len(lost), "lost check"))
+	}
+	return parts
 }
 
 // isSearch reports whether the test is a search. One that has not run or has failed is known only by its faults.
@@ -389,6 +409,12 @@ func (n *Night) notices() []notice {
 	for _, t := range n.which(lacksVerdict) {
 		list = append(list, notice{Text: fmt.Sprintf("%s has no verdict: %s", t.Title(), short(oneLine(t.Why), 300))})
 	}
+	for _, t := range n.which(func(t *NightTest) bool { return !lacksVerdict(t) }) {
+		for _, s := range lists.Filter(t.Searches, func(s SearchSummary) bool { return s.Verdict == harnessFailed }) {
+			why := short(oneLine(s.Headline), 300)
+			list = append(list, notice{Text: fmt.Sprintf("A search of %s has no verdict: %s", t.Title(), why)})
+		}
+	}
 	for _, t := range n.which(func(t *NightTest) bool { return t.Quarantine != nil }) {
 		switch until := t.Quarantine.Until; {
 		case t.Quarantine.Expired && t.bad():
@@ -429,6 +455,12 @@ func (w Worse) String() string {
 	return fmt.Sprintf("%s, %s: %s changed by a factor of %.1f relative to the %d nightly runs before (%s, confidence "+
 		"%.1f %%).",
 		w.System, w.Series, w.What, w.Ratio, w.Nights, plural(w.Runs, "run"), 100*w.Confidence)
+}
+
+// activities says what the tests of an unfinished night were last doing.
+func (n *Night) activities() []string {
+	active := n.which(func(t *NightTest) bool { return t.Activity != "" && n.Ended.IsZero() })
+	return lists.Map(active, func(t *NightTest) string { return t.Title() + ": " + t.Activity })
 }
 
 // left describes the tests that did not run.

@@ -22,15 +22,20 @@ type NightFailure struct {
 	LikelyCause string    `json:"likelyCause,omitempty"`
 	LookAt      string    `json:"lookAt,omitempty"` // a sentence that names the code of its likely cause
 	Symptoms    []Symptom `json:"symptoms"`
-	// Run is a run of this night with its test. It is nil if there was none.
+	// Also has the titles of further symptoms. The title of the failure is that of its worst one, which comes first.
+	Also []string `json:"also,omitempty"`
+	// Release says whether the release fails the same test, if a night has compared them.
+	Release string `json:"release,omitempty"`
+	// Run is a run of this night that shows it, or else one with its test. It is nil if there was none.
 	Run *NightRun `json:"run,omitempty"`
 
 	// Since and SinceCommit are the start and the commit of the night that first found it.
 	Since       time.Time `json:"since"`
 	SinceCommit string    `json:"sinceCommit,omitempty" mask:"-"`
-	// Good is the commit of the night before that. It is empty if there was none, and once Origin is final.
+	// Good is the commit since which it is bisected: that of the night before, or an older one if that fails too. It is
+	// empty once Origin is final.
 	Good string `json:"good,omitempty" mask:"-"`
-	// Bad is the newest commit of the range that the last of its Bisections has left. The next one begins there.
+	// Bad is the oldest commit that is known to fail, where the next of its Bisections begins.
 	Bad        string `json:"bad,omitempty" mask:"-"`
 	Bisections int    `json:"bisections,omitempty"`
 	// Origin says which commit has introduced it, with the evidence, or why that is unknown. Culprit is that commit.
@@ -54,11 +59,12 @@ type FailureState string
 // These are the states of a failure.
 const (
 	FailureNew       FailureState = "new"
-	FailureFirstSeen FailureState = "first seen" // found by a night that could not compare
+	FailureFirstSeen FailureState = "first seen" // found for the first time, but it may be an older bug
 	FailureRemains   FailureState = "still there"
 	FailureUndecided FailureState = "not shown to be gone" // it did not occur, but too few of its tests have passed
 	FailureGone      FailureState = "gone"
-	FailureDropped   FailureState = "dropped" // nothing shows that it is gone, but later nights ignore it
+	FailureDropped   FailureState = "dropped"   // nothing shows that it is gone, but later nights ignore it
+	FailureSuspected FailureState = "undecided" // a violation that a search could neither count nor excuse
 )
 
 // Symptom is one way in which a bug shows.
@@ -124,6 +130,25 @@ func (f *NightFailure) Resembles(other *NightFailure) bool {
 	})
 }
 
+// Join adds the symptoms of another failure of the same bug. If one is worse, it becomes the one that is shown.
+func (f *NightFailure) Join(other *NightFailure) {
+	first, second := *f, *other
+	if recurrence.Identity(other.Symptoms[0]).IsWorseThan(recurrence.Identity(f.Symptoms[0])) {
+		first, second = second, first
+	}
+	f.Title = first.Title
+	f.LikelyCause = first.LikelyCause
+	f.LookAt = first.LookAt
+	f.Run = cmp.Or(first.Run, second.Run)
+	f.Also = slices.Concat(first.Also, second.Also)
+	if !slices.Contains(first.Symptoms, second.Symptoms[0]) && second.Title != first.Title {
+		f.Also = append(f.Also, second.Title)
+	}
+	f.Also = lists.Union(f.Also, nil)
+	isFurther := func(s Symptom) bool { return !slices.Contains(first.Symptoms, s) }
+	f.Symptoms = slices.Concat(first.Symptoms, lists.Filter(second.Symptoms, isFurther))
+}
+
 // isBugOf reports whether a failure belongs to the bug of one that is at least as old.
 func (f *NightFailure) isBugOf(first *NightFailure) bool {
 	if f.Culprit != "" && (first.Culprit != "" || first.Since.Before(f.Since)) {
@@ -166,6 +191,11 @@ func (f *NightFailure) history() string {
 // HasOpenFailure reports whether the test has a failure that is neither gone nor dropped.
 func (t *NightTest) HasOpenFailure() bool {
 	return slices.ContainsFunc(t.Failures, (*NightFailure).IsOpen)
+}
+
+// HasUndecidedFailure reports whether this night has seen one of the test's suspects, so that it cannot be valid.
+func (t *NightTest) HasUndecidedFailure() bool {
+	return slices.ContainsFunc(t.Suspects, func(f *NightFailure) bool { return f.Run != nil })
 }
 
 // bugs returns a group for each bug with a failure in one of the tests. A bug is open if any of its failures is.
@@ -218,6 +248,12 @@ func (g *group) add(next group) {
 		}
 		g.Failure = &merged
 	}
+	if next.Failure.WasSeen() {
+		joined := *g.Failure
+		joined.Join(next.Failure)
+		g.Failure = &joined
+		g.First.Run = joined.Run
+	}
 	if next.First.Title() != g.First.Title() && next.Failure.IsOpen() {
 		g.More = append(g.More, next.First)
 	}
@@ -227,6 +263,21 @@ func (g *group) add(next group) {
 func (n *Night) closed() []group {
 	return lists.Filter(n.bugs(), func(g group) bool { return !g.Failure.IsOpen() })
 }
+
+// suspects returns a group for each violation that is still undecided.
+func (n *Night) suspects() (groups []group) {
+	for _, t := range n.which(func(t *NightTest) bool { return !t.Quarantined() }) {
+		for _, f := range t.Suspects {
+			shown := *t
+			shown.Run = f.Run
+			groups = append(groups, group{First: &shown, Failure: f})
+		}
+	}
+	return groups
+}
+
+// listed returns all that a summary lists, in its order.
+func (n *Night) listed() []group { return slices.Concat(n.failures(), n.suspects(), n.closed()) }
 
 // isNew reports whether the group has not failed in an earlier night.
 func (g group) isNew() bool {
@@ -243,7 +294,7 @@ func (g group) Tone() string {
 	switch FailureState(g.Label()) {
 	case FailureGone:
 		return string(Valid)
-	case FailureUndecided, FailureDropped:
+	case FailureUndecided, FailureDropped, FailureSuspected:
 		return string(Unknown)
 	default:
 		return string(Invalid)
@@ -276,6 +327,9 @@ func (g group) fields(runs string) []Field {
 		if title := g.Failure.changedTitle(); title != "" {
 			fields = append(fields, Field{"tonight", title})
 		}
+		if len(g.Failure.Also) > 0 && g.isOpen() {
+			fields = append(fields, Field{"also", strings.Join(g.Failure.Also, "; ")})
+		}
 		fields = append(fields, Field{"history", g.Failure.history()})
 	}
 	if g.Failure == nil || g.Failure.IsFresh() && g.First.Search == "" {
@@ -299,7 +353,7 @@ func (g group) causeAndCommit() []Field {
 	var fields []Field
 	if f.IsFresh() {
 		cause := cmp.Or(f.LikelyCause, g.First.reason())
-		fields = []Field{{"cause", short(oneLine(cause), 400)}, {"hint", f.LookAt}}
+		fields = []Field{{"cause", short(oneLine(cause), 400)}, {"hint", f.LookAt}, {"release", f.Release}}
 	}
 	if f.IsOpen() {
 		fields = append(fields, Field{"commit", f.Origin})
@@ -322,7 +376,7 @@ func countStates(groups []group, states ...FailureState) string {
 
 // tested returns the tests whose searches have run.
 func (n *Night) tested() []*NightTest {
-	return n.which(func(t *NightTest) bool { return t.Search != "" })
+	return n.which(func(t *NightTest) bool { return t.Search != "" || len(t.Searches) > 0 })
 }
 
 // origin says when the night ran, and at which commit if all its tests have the same one.

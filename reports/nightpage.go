@@ -28,8 +28,8 @@ var nightPage = sync.OnceValue(func() *template.Template {
 			return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
 		},
 		"search":   func(dir string) string { return "../../" + dir + "/" + rundir.SearchPage },
-		"coverage": (*NightTest).coverage,
-		"short":    func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
+		"coverage": (*NightTest).coverage, "fields": SearchSummary.fields,
+		"short": func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
 	}).Parse(pageFile("night.html.tmpl")))
 })
 
@@ -124,6 +124,8 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 		Rest     []nightGroup
 		Closed   []nightGroup
 		Searches []*NightTest
+		Active   []string
+		Lost     string
 		Origin   string
 		Notices  []notice
 		Left     string
@@ -134,6 +136,7 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 		// the style is ours
 		Night: n, Style: template.CSS(pageStyle()), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
 		Systems: n.systems(), Finished: !n.Ended.IsZero(), Searches: n.tested(), Origin: n.origin(),
+		Active: n.activities(), Lost: describeLostChecks(n.lostChecks()),
 		Harness: n.which(func(t *NightTest) bool { return len(t.Failed) > 0 }),
 		Facts: []Field{
 			{"started", n.Started.UTC().Format("2006-01-02 15:04 UTC")}, {"duration", duration(n.Spent.Round(time.Second))},
@@ -144,7 +147,7 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 		},
 	}
 	withFields := func(g group) nightGroup { return nightGroup{g, g.fields(n.Runs)} }
-	data.First = lists.Map(n.failures(), withFields)
+	data.First = lists.Map(slices.Concat(n.failures(), n.suspects()), withFields)
 	data.Closed = lists.Map(n.closed(), withFields)
 	if len(data.First) > maxFirst {
 		data.First, data.Rest = data.First[:maxFirst], data.First[maxFirst:]

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -123,7 +122,7 @@ func WriteNightLine(w io.Writer, n *Night, t *NightTest) error {
 func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 	n = mask.Record(n)
 	t := &terminal{colour: colour}
-	for _, g := range slices.Concat(n.failures(), n.closed()) {
+	for _, g := range n.listed() {
 		label := t.paint(colourOf(g.Tone()), g.Label())
 		t.line("\n  %s  %s  %s", label, printable(g.First.Title()), printable(oneLine(g.What())))
 		for _, field := range g.fields(n.Runs) {
@@ -133,6 +132,9 @@ func WriteNightText(w io.Writer, n *Night, page string, colour bool) error {
 	t.line("")
 	for _, search := range n.tested() {
 		t.item("tested", search.Title()+": "+search.coverage())
+		for _, field := range search.concerns() {
+			t.item(field.Key, field.Value)
+		}
 	}
 	for _, notice := range n.notices() {
 		t.item("note", notice.String())
@@ -179,17 +181,15 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "## %s %s\n\n", sign(n.Verdict()), markdown(n.Headline(), 300))
 	fmt.Fprintf(&b, "Night of %s.\n\n", markdown(n.origin(), 100))
-	groups := slices.Concat(n.failures(), n.closed())
+	groups := n.listed()
 	for _, g := range groups[:min(maxSummary, len(groups))] {
 		n.writeGroup(&b, g)
 	}
 	if more := len(groups) - maxSummary; more > 0 {
 		fmt.Fprintf(&b, "%s of failures: see index.html.\n\n", plural(more, "more group"))
 	}
-	searches := n.tested()
-	for _, t := range searches[:min(maxSummary, len(searches))] {
-		page := whereInMarkdown(n.Job.Beside("../../"+t.Search), path.Join(n.Runs, t.Search, rundir.SearchPage))
-		fmt.Fprintf(&b, "- Search %s: %s. Page: %s\n", markdown(t.Title(), 120), markdown(t.coverage(), 300), page)
+	for _, activity := range n.activities() {
+		fmt.Fprintf(&b, "- Last step of %s\n", markdown(activity, 500))
 	}
 	for _, notice := range n.notices() {
 		fmt.Fprintf(&b, "- %s%s\n", markdown(notice.Text, 500), markdownLink(notice.Link))
@@ -200,9 +200,32 @@ func WriteNightSummary(w io.Writer, n *Night) error {
 	if n.Compared != "" {
 		fmt.Fprintf(&b, "- %s\n", markdown(n.Compared, 500))
 	}
+	searches := n.tested()
+	for _, t := range searches[:min(maxSummary, len(searches))] {
+		n.writeSearches(&b, t)
+	}
 	fmt.Fprintf(&b, "\nSeed %d.%s Reproduce: %s\n", n.Seed, reportSentence(n.Job, "index.html"), codeSpan(n.Command))
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// writeSearches writes what the searches of a test have covered together, and then the summary of each.
+func (n *Night) writeSearches(b *strings.Builder, t *NightTest) {
+	pageOf := func(dir string) string {
+		if dir == "" {
+			return ""
+		}
+		return " Page: " + whereInMarkdown(n.Job.Beside("../../"+dir), path.Join(n.Runs, dir, rundir.SearchPage))
+	}
+	fmt.Fprintf(b, "\n**Search %s:** %s.", markdown(t.Title(), 120), markdown(t.coverage(), 1000))
+	if len(t.Searches) == 0 {
+		b.WriteString(pageOf(t.Search))
+	}
+	b.WriteString("\n")
+	for _, s := range t.Searches {
+		fmt.Fprintf(b, "\n%s **%s**%s\n", sign(s.Verdict), markdown(s.Headline, 1000), pageOf(s.Dir))
+		s.writeMarkdown(b)
+	}
 }
 
 // writeGroup writes a bug as a paragraph of Markdown with a list.
@@ -267,6 +290,8 @@ func (s *testsuite) addTest(n *Night, t *NightTest) {
 		c.Failure = what
 	case t.Outcome == Unknown || t.Outcome == Failed:
 		c.Error = what
+	case t.HasUndecidedFailure():
+		c.Error = newTrouble("undecided: "+oneLine(t.Suspects[0].Title), string(Unknown), t.Suspects[0].history())
 	}
 	s.add(t.Title(), t.Took, c)
 }

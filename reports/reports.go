@@ -49,6 +49,7 @@ type Run struct {
 	Advice      []string               // those of Notes that say what to correct in the system file
 	Conditions  []Condition            // of the plan, without which shrinking has tried the test
 	Shared      []evidence.SharedEvent // with the tests of a search that have failed in the same way
+	Origin      string                 // the commit that has introduced the failure, with the evidence of its bisection
 	Changed     []string               // the changed lines of a working copy that the evidence names
 	Hint        string                 // how to go past the violation; it has several lines
 	HasKnown    bool                   // the run has met a known finding of its system file

@@ -28,6 +28,9 @@ func WriteSummary(w io.Writer, r *Run) error {
 	for _, quote := range r.logQuotes() {
 		fmt.Fprintf(&b, "\n%s\n", markdown(quote.String(), 500))
 	}
+	if r.Origin != "" {
+		fmt.Fprintf(&b, "\n**Introduced by:** %s.\n", markdown(r.Origin, 1000))
+	}
 	for _, place := range r.Changed {
 		fmt.Fprintf(&b, "\nChanged line: %s.\n", markdown(place, 500))
 	}

@@ -1,3 +1,5 @@
+//go:build linux
+
 package e2e
 
 import (
@@ -11,8 +13,13 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
+	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/systems/hashicorp"
 )
 
 // A plantedEdit replaces a text in a file of docs/examples/unchanged.
@@ -65,7 +72,79 @@ func playFiveNights(t *testing.T, search, afterFix string) {
 	r.wantNight(afterFix, "No failure; 1 gone.", map[string]reports.FailureState{second: reports.FailureGone})
 }
 
-// nightlyRepository is a repository with a small store and the generated jobs for GitLab.
+// The nights without faults cannot find the bug, as a night may miss a rare one.
+func TestABugThatANightFindsLateAndJustBeforeItIsKilledGetsItsCommit(t *testing.T) {
+	testenv.Nightly(t)
+	r := newNightlyRepository(t, virtualSearch)
+	r.runJob("10s")
+	guilty := r.commitEdit(panicsAtStepDown.file, panicsAtStepDown.correct, panicsAtStepDown.wrong)
+	for range 2 {
+		r.commitHarmless(1)
+		if status, log := r.runJob("10s --nemesis none"); status == 1 {
+			t.Fatalf("a night without faults has found the bug:\n%s", log)
+		}
+	}
+	r.commitHarmless(1)
+	r.afterStart = ` & until grep -qs 'failures="1"' capsize-runs/nightly/*/junit.xml; do kill -0 $!; sleep 0.1; done
+		kill -KILL $!`
+	_, log := r.runJob("1h")
+	r.afterStart = ""
+	killed, summary := r.lastNight()
+	if !strings.Contains(summary, "1 failure: 1 new.") || !killed.Ended.IsZero() {
+		t.Errorf("the killed night has left this summary:\n%s\n%s", summary, log)
+	}
+	proctest.Eventually(t, "the processes of the killed night end", func() bool {
+		links, _ := filepath.Glob("/proc/[0-9]*/cwd")
+		return !slices.ContainsFunc(links, func(link string) bool { return files.Same(link, r.last) })
+	})
+	night := r.wantNight("4m", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
+	for _, name := range []string{"report.html", "summary.md"} {
+		ticket := read(t, filepath.Join(r.last, "capsize-runs", night.Tests[0].Failures[0].Run.Path, name))
+		if !strings.Contains(ticket, "commit "+guilty[:12]+" fails") {
+			t.Errorf("%s lacks the guilty commit", name)
+		}
+	}
+}
+
+func TestACommitThatKeepsTheClusterFromStartingIsAFailure(t *testing.T) {
+	testenv.Nightly(t)
+	r := newNightlyRepository(t, virtualSearch)
+	r.wantNight("20s", "No failure.", nil)
+	r.commitHarmless(1)
+	const correct, wrong = "func campaign() {", "func campaign() {\n\tif term >= 0 {\n\t\treturn\n\t}"
+	guilty := r.commitEdit("raft.go", correct, wrong)
+	r.wantNight("90s", "1 failure: 1 new.", map[string]reports.FailureState{guilty: reports.FailureNew})
+	r.wantNight("30s", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
+	r.commitEdit("raft.go", wrong, correct)
+	r.wantNight("40s", "No failure; 1 gone.", map[string]reports.FailureState{guilty: reports.FailureGone})
+}
+
+func TestAFailureIsNotGoneInANightThatHasLostItsHook(t *testing.T) {
+	testenv.Nightly(t)
+	init := newChecker(t, "init", "--system", hashicorp.Library.Name, "--system-version", ".", "--ci", "gitlab",
+		"--repository", "https://example.org/capsize")
+	release := shipped.Release(hashicorp.Library.Name)
+	if err := libraryedit.CopyRelease(t.Context(), init.Dir, hashicorp.Library.Module, release); err != nil {
+		t.Fatal(err)
+	}
+	r := initNightlyRepository(t, init, "'*-virtual'")
+	// Clients hardly notice that a node forgets its vote, so only the hooks find this bug.
+	const correct, wrong = "r.persistVote(req.Term, req.RPCHeader.Addr)", "r.persistVote(req.LastLogTerm, req.RPCHeader.Addr)"
+	r.commitEdit("raft.go", correct, wrong)
+	r.wantNight("90s", "1 failure: 1 first seen.", nil)
+	r.commitEdit("raft.go", wrong, correct)
+	// The name collides with a function that the hooks add.
+	r.commitEdit("util.go", "\nfunc ", "\nfunc capsizeLoseAll(int) {}\n\nfunc ")
+	status, log := r.runJob("60s")
+	_, summary := r.lastNight()
+	for _, text := range []string{"1 not shown to be gone", "Lost checks", "the failure could go unnoticed"} {
+		if status != 1 || !strings.Contains(summary, text) {
+			t.Errorf("status %d, want 1 and %q in:\n%s\n%s", status, text, summary, log)
+		}
+	}
+}
+
+// nightlyRepository is a repository with a system and the generated jobs for GitLab.
 type nightlyRepository struct {
 	t       *testing.T
 	dir     string
@@ -74,6 +153,8 @@ type nightlyRepository struct {
 	// last is the checkout of the last night, from which the next one gets only what the job caches.
 	last     string
 	harmless int
+	// afterStart follows the command of the job in its script.
+	afterStart string
 }
 
 func newNightlyRepository(t *testing.T, search string) *nightlyRepository {
@@ -82,13 +163,19 @@ func newNightlyRepository(t *testing.T, search string) *nightlyRepository {
 	if err := os.CopyFS(init.Dir, os.DirFS(filepath.Join(repository, "docs/examples/unchanged"))); err != nil {
 		t.Fatal(err)
 	}
+	return initNightlyRepository(t, init, search)
+}
+
+// initNightlyRepository runs checker init in a directory with a system, and commits the result.
+func initNightlyRepository(t *testing.T, init *checker, search string) *nightlyRepository {
+	t.Helper()
 	r := &nightlyRepository{t: t, dir: init.Dir, checker: init.Path, search: search}
 	r.git("init", "-q", "-b", "main")
 	if status := init.run(t); status != 0 {
 		t.Fatalf("checker init: status %d\n%s", status, &init.out)
 	}
 	write(t, filepath.Join(r.dir, "capsize.yaml"), "nodes: 3\n")
-	r.commit("Add the store")
+	r.commit("Add the system")
 	return r
 }
 
@@ -145,8 +232,21 @@ func (r *nightlyRepository) runJob(budget string) (status int, log string) {
 	}
 	r.last = p.dir
 	script := strings.Replace(strings.Join(job.Script, "\n"), "--budget 1h", "--budget "+budget+" --only "+r.search, 1)
-	status = p.shell(script, jobs[".capsize"].Variables)
+	status = p.shell(script+r.afterStart, jobs[".capsize"].Variables)
 	return status, p.log.String()
+}
+
+// lastNight returns the record and the summary of the last job.
+func (r *nightlyRepository) lastNight() (night *reports.Night, summary string) {
+	r.t.Helper()
+	pages, _ := filepath.Glob(filepath.Join(r.last, "capsize-runs/nightly/*/summary.md"))
+	if len(pages) != 1 {
+		r.t.Fatalf("the job has the summaries %q", pages)
+	}
+	if err := json.Unmarshal([]byte(read(r.t, filepath.Join(filepath.Dir(pages[0]), "nightly.json"))), &night); err != nil {
+		r.t.Fatal(err)
+	}
+	return night, read(r.t, pages[0])
 }
 
 // wantNight runs a night, and compares its summary with a headline, and the states of its failures by their commits.
@@ -154,15 +254,7 @@ func (r *nightlyRepository) wantNight(budget, headline string, states map[string
 	r.t.Helper()
 	status, log := r.runJob(budget)
 	r.t.Log(log)
-	pages, _ := filepath.Glob(filepath.Join(r.last, "capsize-runs/nightly/*/summary.md"))
-	if len(pages) != 1 {
-		r.t.Fatalf("status %d, and the summaries %q", status, pages)
-	}
-	night := new(reports.Night)
-	if err := json.Unmarshal([]byte(read(r.t, filepath.Join(filepath.Dir(pages[0]), "nightly.json"))), night); err != nil {
-		r.t.Fatal(err)
-	}
-	summary := read(r.t, pages[0])
+	night, summary := r.lastNight()
 	wantStatus := 1
 	if strings.HasPrefix(headline, "No failure") {
 		wantStatus = 0

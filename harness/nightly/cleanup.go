@@ -116,7 +116,7 @@ func (k *cleaner) clean(n *reports.Night) error {
 		name := k.nights[0].name
 		problems = append(problems, k.each(k.remove, n, func(r *storedRun) bool { return r.night == name }))
 		for _, t := range k.nights[0].Tests {
-			for _, search := range []string{t.Search, t.OtherSearch} {
+			for _, search := range t.SearchDirs() {
 				if isSearch(search) && !files.Exists(filepath.Join(k.at(search), keepFile)) {
 					problems = append(problems, k.delete(search))
 				}

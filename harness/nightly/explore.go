@@ -12,10 +12,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/repeat"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -23,10 +26,10 @@ import (
 const (
 	// minExplore is the least budget of a search, whose calibration alone takes several seconds.
 	minExplore = 10 * time.Second
-	// minFirstSearch is the least budget of the first of two searches, below which most of it would be calibration.
-	minFirstSearch = 30 * time.Second
-	// maxShrink bounds the time in which a search shrinks its failures.
-	maxShrink = 5 * time.Minute
+	// maxShrink bounds the time in which a failure is shrunk, and minShrink is the least that is of use.
+	maxShrink, minShrink = 5 * time.Minute, 15 * time.Second
+	// The failures that a search finds at its end get one part in overtimeShare of its time, beyond the budget.
+	overtimeShare = 6
 )
 
 // searchKeys are the keys that no search of a night varies.
@@ -50,69 +53,149 @@ func keysOfSearch(set plankey.Set) []string {
 	return lists.Filter(plankey.Names(plankey.All...), fixed.HasNamed)
 }
 
-// explore runs a test that is a search. others has the failures that the repetitions of earlier ones have shown.
+// explore runs a test that is a search until end, and examines its failures until overtime at the latest.
 //
-// A search that has a share of the night, until end, stops halfway, so that the commits of its new failures can be
-// found within that share. A second search gets the time that this leaves.
-func (k *tracker) explore(ctx context.Context, others []*reports.NightFailure, end time.Time) result {
-	budget := k.test.Plan.TimeLimit
-	if k.test.fillsNight {
-		budget = max(time.Until(end)/2, min(time.Until(end), minFirstSearch), minExplore)
-	}
-	first, err := k.searchFor(ctx, budget, k.test.Plan.Seed)
-	if err != nil {
-		k.add(ctx, others, time.Time{})
-		return resultOfError(ctx, err)
-	}
-	if !k.test.fillsNight {
-		end = k.job.endOfShare()
-	}
-	k.examine(ctx, slices.Concat(lists.Map(first.Failures, failureOfSearch), others), end)
-	searches := []*reports.Exploration{first}
-	if left := time.Until(end); k.test.fillsNight && left >= minExplore && ctx.Err() == nil {
-		second, err := k.searchFor(ctx, left, k.test.Plan.Seed+1)
-		if err != nil {
-			// A violation of the first search counts in spite of this.
-			second = &reports.Exploration{Obstacle: reports.Obstacle{Status: int(harness.StatusFailed), Reason: err.Error()}}
+// A search stops at each new failure, so that its commit is found at once, and the next search gets the rest of the
+// time. The bisection of a rare failure would leave nothing, so it waits until the searches have had their share. By
+// then they may also have found a better test for it.
+func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
+	left := time.Until(end)
+	rareTurn := end.Add(-max(left/2, min(2*usefulTraceTime, left*3/4)))
+	k.examine(ctx, shareOf(end, 2), false)
+	var searches []*reports.Exploration
+	for seed := k.test.Plan.Seed; ctx.Err() == nil && (searches == nil || time.Until(end) >= minExplore); seed++ {
+		until := end
+		if len(k.untraced()) > 0 && time.Now().Before(rareTurn) {
+			until = rareTurn
 		}
-		searches = append(searches, second)
-		k.examine(ctx, lists.Map(second.Failures, failureOfSearch), time.Now().Add(k.test.Plan.TimeLimit/overtimeShare))
+		noted := len(k.reported)
+		found, err := k.searchFor(ctx, max(time.Until(until), minExplore), seed, searches)
+		if err != nil && searches == nil {
+			k.examine(ctx, overtime, true)
+			return resultOfError(ctx, err)
+		}
+		searches = append(searches, found)
+		// A search that has ended early for another reason than a failure would do so again.
+		goesOn := len(k.reported) > noted || until != end && !time.Now().Before(until)
+		k.examine(ctx, overtime, !goesOn || time.Until(rareTurn) < minExplore)
+		if !goesOn || err != nil {
+			break
+		}
 	}
+	if searches == nil {
+		return result{why: "interrupted"}
+	}
+	k.examine(ctx, overtime, true)
 	r := k.resultOfSearches(searches)
+	if searches[0].Decided == 0 {
+		r.why += k.traceStart(ctx, harness.Directory(searches[0].Latest), overtime)
+	}
 	if ctx.Err() != nil && r.outcome != reports.Invalid && r.outcome != reports.Foreseen {
 		return result{why: "interrupted"}
 	}
 	return r
 }
 
-// The new failures of a second search get one part in overtimeShare of the search's time, beyond the budget.
-const overtimeShare = 4
-
-// searchFor runs a search that continues where the last one of the test has stopped.
-func (k *tracker) searchFor(ctx context.Context, budget time.Duration, seed uint64) (*reports.Exploration, error) {
+// searchFor runs a search that continues where the last one of the test has stopped, and publishes what it finds at
+// once. earlier has the searches of this night. If it cannot run, the result says so besides the error.
+func (k *tracker) searchFor(
+	ctx context.Context, budget time.Duration, seed uint64, earlier []*reports.Exploration,
+) (*reports.Exploration, error) {
 	k.say("searching for %s", budget.Round(time.Second))
-	var after reports.Rotation
-	if k.record.Rotation != nil {
-		after = *k.record.Rotation
-	}
-	after.Reported = k.seenSymptoms()
-	order := searchOrder{
-		plan: k.test.Plan, fixed: k.test.fixed, budget: budget, shrink: min(budget/4, maxShrink), after: &after,
-	}
+	order := searchOrder{plan: k.test.Plan, fixed: k.test.fixed, budget: budget, after: k.rotation(), say: k.relay}
 	order.plan.Seed = seed
-	found, err := k.job.search(ctx, order)
-	if err == nil && found.Rotation != nil {
-		k.record.Rotation = found.Rotation
+	order.stops = k.isActive()
+	if !order.stops {
+		order.shrink = min(budget/4, maxShrink)
 	}
+	latest := new(reports.Exploration)
+	order.interim = func(e *reports.Exploration) {
+		latest = e
+		k.describeSearches(append(slices.Clip(earlier), e))
+		k.noteSearch(e)
+		k.save()
+	}
+	found, err := k.job.search(ctx, order)
+	if err != nil {
+		found = latest // what it has said before its end still counts
+		found.Verdict = harness.StatusFailed.String()
+		found.Headline = reports.Lines(err.Error())
+		found.Obstacle = reports.Obstacle{Status: int(harness.StatusFailed), Reason: found.Headline}
+		if !files.Exists(found.Dir) {
+			found.Dir = ""
+		}
+	}
+	k.record.Rotation = cmp.Or(found.Rotation, k.record.Rotation)
+	order.interim(found)
 	return found, err
 }
 
-// examine adds failures that the night has found, and looks for their commits, until end.
-func (k *tracker) examine(ctx context.Context, found []*reports.NightFailure, end time.Time) {
-	const sampleShare = 2 // The variants get at most half of the time, and the commits the rest.
-	k.add(ctx, found, shareOf(end, sampleShare))
-	k.trace(ctx, end)
+// rotation returns what the next search continues from, with the failures at which it need not stop.
+func (k *tracker) rotation() *reports.Rotation {
+	after := *cmp.Or(k.record.Rotation, new(reports.Rotation))
+	after.Reported = slices.Concat(k.symptoms((*reports.NightFailure).WasSeen), k.reported)
+	return &after
+}
+
+// examine measures the failures that the night has found, and looks for their commits, until end. Only then does it
+// shrink them. Rare failures wait unless withRare is true.
+func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
+	const share = 4 // Each step but the bisections gets at most this part of the time that is left.
+	if !k.isActive() {
+		return
+	}
+	k.sampleAll(ctx, shareOf(end, share))
+	isDue := func(f *reports.NightFailure) bool { return withRare || !isRare(f) }
+	k.trace(ctx, lists.Filter(k.untraced(), isDue), end)
+	if len(k.untraced()) > 0 && !withRare {
+		return
+	}
 	k.joinRelatives()
+	if k.test.fixed != nil {
+		for _, f := range lists.Filter(k.record.Failures, (*reports.NightFailure).IsFresh) {
+			k.explain(ctx, f, min(time.Until(end)/share, maxShrink))
+		}
+	}
+	if time.Until(end) > share*repeat.MinTime {
+		k.retrySuspects(ctx, shareOf(end, share))
+	}
+	k.writeTickets()
+	k.save()
+}
+
+// explain shrinks the run of a failure, looks for what its failed variants have in common, and compares it with the
+// release. It replaces that run, but the failure keeps its test, because shrinking often makes a failure rarer.
+func (k *tracker) explain(ctx context.Context, f *reports.NightFailure, budget time.Duration) {
+	isDone := k.about(f).isExplained || f.Run == nil || f.Symptoms[0].Kind == recurrence.NoStart
+	if isDone || budget < minShrink || ctx.Err() != nil {
+		return
+	}
+	k.about(f).isExplained = true
+	test, err := saveTest(k.job.directoryOf(f.Run))
+	if err != nil {
+		return
+	}
+	defer k.during("shrinking for up to %s: %s", budget.Round(time.Second), f.Title)()
+	// The comparison with the release comes last, and may use as much time again.
+	ctx, cancel := context.WithTimeout(ctx, 2*budget)
+	defer cancel()
+	order := searchOrder{budget: budget / 4, shrink: budget * 3 / 4, variants: maxSample, stops: true}
+	found, err := k.searchTest(ctx, test, order)
+	if err != nil {
+		k.say("the failure was not shrunk: %v", err)
+		return
+	}
+	for _, failure := range found.Failures {
+		smaller := failureOfSearch(failure)
+		if smaller.Run != nil && recurrence.Identity(f.Symptoms[0]).Matches(recurrence.Identity(smaller.Symptoms[0])) {
+			k.about(f).frequent = k.frequentRun(f)
+			f.Run = smaller.Run
+			f.Title = smaller.Title
+			f.LikelyCause = cmp.Or(smaller.LikelyCause, f.LikelyCause)
+			f.LookAt = cmp.Or(smaller.LookAt, f.LookAt)
+			f.Release = smaller.Release
+		}
+	}
 }
 
 // resultOfError returns the result of a search that has returned no verdict.
@@ -127,26 +210,42 @@ func resultOfError(ctx context.Context, err error) result {
 	return result{outcome: reports.Failed, why: err.Error()}
 }
 
-// resultOfSearches returns the result of a test from its searches. The first one with a failure is its main one.
+// mainSearch returns the first search with a failure, or else the first one.
+func mainSearch(searches []*reports.Exploration) *reports.Exploration {
+	return searches[max(0, slices.IndexFunc(searches, func(e *reports.Exploration) bool { return len(e.Failures) > 0 }))]
+}
+
+// describeSearches records what the searches of the test have said so far.
+func (k *tracker) describeSearches(searches []*reports.Exploration) {
+	k.record.Tested = describeTested(searches) + describeAccepted(searches)
+	k.record.Searches = nil
+	k.record.OtherSearch = ""
+	for _, found := range searches {
+		summary := reports.SearchSummary{Verdict: found.Verdict, Headline: found.Headline}
+		if found.Dir != "" {
+			summary = found.Summary()
+			summary.Dir = rundir.SearchesName + "/" + filepath.Base(found.Dir)
+		}
+		if found == mainSearch(searches) {
+			k.record.Search = summary.Dir
+		} else {
+			k.record.OtherSearch = cmp.Or(summary.Dir, k.record.OtherSearch)
+		}
+		k.record.Searches = append(k.record.Searches, summary)
+	}
+}
+
+// resultOfSearches returns the result of a test from its searches.
 func (k *tracker) resultOfSearches(searches []*reports.Exploration) (r result) {
 	var all tally.Tally
 	for _, found := range searches {
 		all.Merge(tally.Of(found))
 	}
-	main := searches[max(0, slices.IndexFunc(searches, func(e *reports.Exploration) bool { return len(e.Failures) > 0 }))]
+	main := mainSearch(searches)
 	r.outcome, r.why = reports.Outcome(main.Verdict), main.Headline
 	if len(searches) > 1 {
 		verdict := all.Verdict()
 		r.outcome, r.why = reports.Outcome(verdict.Status.String()), verdict.Reason
-	}
-	r.tested = describeTested(searches) + describeAccepted(searches)
-	for _, found := range searches {
-		dir := rundir.SearchesName + "/" + filepath.Base(found.Dir)
-		if found == main {
-			r.search = dir
-		} else if found.Dir != "" {
-			r.otherSearch = dir
-		}
 	}
 	if r.run = loadRun(harness.Directory(main.Latest)); r.run != nil {
 		if len(main.Failures) == 0 {
@@ -170,11 +269,12 @@ func (k *tracker) resultOfSearches(searches []*reports.Exploration) (r result) {
 
 // describeTested says how much some searches of one system have tested together.
 func describeTested(searches []*reports.Exploration) string {
-	var tests, faults int
+	var tests, decided, faults int
 	var stages, diskErrors reports.Stages
 	isRuleTried := make(map[string]bool)
 	for _, e := range searches {
 		tests += e.Tests
+		decided += e.Decided
 		faults += e.Coverage.FaultCount()
 		stages = stages.Merge(e.Stages)
 		diskErrors = diskErrors.Merge(e.DiskErrors)
@@ -202,7 +302,7 @@ func describeTested(searches []*reports.Exploration) string {
 	if len(tried) > 0 {
 		text += ", which tried " + lists.And(tried)
 	}
-	return text
+	return fmt.Sprintf("%s; %d decided", text, decided)
 }
 
 // describeAccepted returns a clause that says which known findings the searches have met, and in how many tests. It is

@@ -61,7 +61,7 @@ func FuzzRecord(f *testing.F) {
 		test := reports.NightTest{Name: "a"}
 		inherit(&test, []storedNight{{"last", last}}, nil, "")
 		for _, failure := range test.Failures {
-			if failure.State != reports.FailureUndecided || passesNeeded(failure.Failed, failure.Tried) < recurrence.MinPasses {
+			if failure.State != reports.FailureUndecided || passesNeeded(failure) < recurrence.MinPasses {
 				t.Errorf("a failure could be gone without enough tests: %+v", failure)
 			}
 		}

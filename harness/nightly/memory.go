@@ -53,8 +53,9 @@ func earlierTests(nights []storedNight, t *reports.NightTest) []earlierTest {
 }
 
 // inherit gives a test the open failures and the rotation of its last night, and says why it cannot be compared with
-// that night, if so. damaged has the names of the nights whose records are unreadable, the latest last.
-func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsize string) {
+// that night, if so. damaged has the names of the nights whose records are unreadable, the latest last. It returns
+// the commits of the earlier nights, the latest first.
+func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsize string) (commits []string) {
 	all := earlierTests(nights, t)
 	usable := lists.Filter(all, func(e earlierTest) bool { return e.night.Format == recordFormat && e.Branch == t.Branch })
 	lastName := ""
@@ -63,6 +64,10 @@ func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsi
 		last := usable[len(usable)-1]
 		lastName = last.night.name
 		t.Failures = openFailures(usable)
+		t.Suspects = copyFailures(last.Suspects)
+		for _, f := range t.Suspects {
+			f.Run = nil
+		}
 		t.Rotation = last.Rotation
 		t.LastCommit = last.LastCommit
 		t.Uncompared = last.Uncompared
@@ -83,6 +88,12 @@ func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsi
 	if len(damaged) > 0 && damaged[len(damaged)-1] > lastName {
 		t.Uncompared = fmt.Sprintf("the record of the night %s is cut off or damaged", damaged[len(damaged)-1])
 	}
+	for _, e := range slices.Backward(usable) {
+		if e.Commit != "" && !slices.Contains(commits, e.Commit) {
+			commits = append(commits, e.Commit)
+		}
+	}
+	return commits
 }
 
 // openFailures returns copies of the failures that the last of some nights has left open, as they are before their

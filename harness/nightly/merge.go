@@ -232,7 +232,7 @@ func runsOf(t *reports.NightTest) []*reports.NightRun {
 	for i := range t.Failed {
 		runs = append(runs, &t.Failed[i])
 	}
-	for _, f := range t.Failures {
+	for _, f := range slices.Concat(t.Failures, t.Suspects) {
 		if f.Run != nil {
 			runs = append(runs, f.Run)
 		}

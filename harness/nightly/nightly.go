@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/bisect"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -46,7 +48,7 @@ type Options struct {
 
 	// runSearch and runBisection are nil except in unit tests, which have neither a cluster nor a repository.
 	runSearch    func(ctx context.Context, checker string, order searchOrder) (*reports.Exploration, error)
-	runBisection func(ctx context.Context, checker string, plan harness.Plan, o bisect.Options) (*bisect.Result, error)
+	runBisection func(ctx context.Context, c call, o bisect.Options) (*bisect.Result, error)
 }
 
 // job is a nightly run in progress.
@@ -61,6 +63,12 @@ type job struct {
 	started  time.Time
 	before   time.Duration // spent before the nightly run was resumed
 	deadline time.Time
+	// earlierCommits has the commits of the earlier nights for the title of each test, the latest first.
+	earlierCommits map[string][]string
+	// buildTime adds up the nanoseconds for which searches have waited for their builds.
+	buildTime atomic.Int64
+	// tracedStarts has the systems whose failed start has been bisected.
+	tracedStarts sync.Map
 
 	mu     sync.Mutex
 	record *reports.Night
@@ -190,6 +198,7 @@ func (j *job) addTests(ctx context.Context, tests []Test, nights []storedNight, 
 	done := j.record.Tests
 	j.record.Tests = nil
 	heads := make(map[string]workcopy.Head)
+	j.earlierCommits = make(map[string][]string)
 	var withFailures int
 	for _, t := range tests {
 		j.prepareOnce(t)
@@ -201,10 +210,11 @@ func (j *job) addTests(ctx context.Context, tests []Test, nights []storedNight, 
 		record := j.newRecord(t, nights)
 		describeSource(&record, head)
 		if j.tracksFailures() && t.Expect == reports.ExpectValid {
-			inherit(&record, nights, damaged, j.record.Capsize)
+			j.earlierCommits[record.Title()] = inherit(&record, nights, damaged, j.record.Capsize)
 		}
 		if i := slices.IndexFunc(done, func(d reports.NightTest) bool { return d.Title() == record.Title() }); i >= 0 {
 			record.Failures = done[i].Failures
+			record.Suspects = done[i].Suspects
 			record.Rotation = done[i].Rotation
 			if done[i].Outcome != reports.NotRun {
 				record = done[i]
@@ -289,7 +299,8 @@ func (j *job) prepareOnce(t Test) {
 // systemKey identifies the program of a test's system.
 func systemKey(t Test) string {
 	p := &t.Plan
-	return strings.Join([]string{p.System, p.SystemVersion, p.SystemFile, p.NodeBinary}, "\n")
+	simulated := fmt.Sprint(p.Cluster == virtual.Cluster)
+	return strings.Join([]string{p.System, p.SystemVersion, p.SystemFile, p.NodeBinary, simulated}, "\n")
 }
 
 // take returns the index of the next test. It skips those that could not end within the budget.
@@ -315,9 +326,7 @@ func (j *job) finish(i int, r result) error {
 	defer j.mu.Unlock()
 	t := &j.record.Tests[i]
 	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = r.outcome, r.why, r.run, r.again, r.failed, r.took
-	t.Search = r.search
-	t.OtherSearch = r.otherSearch
-	t.Tested = r.tested
+	t.Activity = ""
 	if err := reports.WriteNightLine(j.Out, j.record, t); err != nil {
 		return errors.Join(fmt.Errorf("print the result of %s: %w", t.Title(), err), j.save())
 	}
@@ -356,7 +365,8 @@ func statusOf(n *reports.Night, interrupted bool) harness.Status {
 			all.Add(tally.Passed, 1)
 		case t.Outcome == reports.Failed:
 			all.Add(tally.Failed, 1)
-		case t.Outcome == reports.Unknown: // the user has asked for this very test, so no other one makes up for it
+		case t.Outcome == reports.Unknown || t.HasUndecidedFailure():
+			// The user has asked for this very test, so no other one makes up for it.
 			all.Add(tally.Undecided, 1)
 			all.Obstruct(harness.StatusUnknown, t.Title()+" is undecided")
 		default:

@@ -33,7 +33,10 @@ const (
 // limit for checkers, and a crash affects no other run.
 func Process(checker string) Runner {
 	return func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
-		id, _ := ctx.Value(runIDKey{}).(string) // it is empty outside of a night
+		var id string
+		if newID, isOfNight := ctx.Value(newIDKey{}).(func() string); isOfNight {
+			id = newID()
+		}
 		own := reports.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: time.Now()}
 		c := call{checker: checker, plan: plan, runID: id}
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
@@ -47,8 +50,9 @@ func Process(checker string) Runner {
 	}
 }
 
-// runIDKey is the key under which a context has the ID that the night has chosen for a run.
-type runIDKey struct{}
+// newIDKey is the key of a function in the context of a [Runner]. It chooses an ID for the run and records it, so that
+// the night never takes the run of another night with the same name and seed.
+type newIDKey struct{}
 
 // A call is a command of the checker in a process of its own, which ends with the night.
 type call struct {
@@ -65,8 +69,9 @@ type call struct {
 	say func(line string)
 }
 
-// ask runs a command, and returns the last JSON value that it prints. each gets every value at once, unless it is nil.
-func ask[T any](ctx context.Context, c call, each func(*T), args ...string) (last *T, err error) {
+// ask runs a command, and returns the result that it prints as JSON. If the command prints several values, isResult
+// gets each one at once, and says whether it is the result. It is nil for other commands.
+func ask[T any](ctx context.Context, c call, isResult func(*T) bool, args ...string) (last *T, err error) {
 	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
 	if err != nil {
 		return nil, err
@@ -81,9 +86,8 @@ func ask[T any](ctx context.Context, c call, each func(*T), args ...string) (las
 	reading.Go(func() {
 		values := json.NewDecoder(printed)
 		for value := new(T); values.Decode(value) == nil; value = new(T) {
-			last = value
-			if each != nil {
-				each(value)
+			if isResult == nil || isResult(value) {
+				last = value
 			}
 		}
 		_, _ = io.Copy(io.Discard, printed) // so that the command is never blocked
@@ -156,8 +160,8 @@ func environment() []string {
 	return kept
 }
 
-// find returns a run that a night has begun. The record of an earlier release has no ID before the run has ended, so
-// its run is the first with the name and the seed since the start.
+// find returns a run that a night has begun. Only [Process] records the ID before the run has ended. Without it, the
+// run is the first with the name and the seed since the start.
 func find(runs string, made reports.Made) (reports.NightRun, bool) {
 	dirs, _ := os.ReadDir(filepath.Join(runs, made.Name)) // not Glob: the path of the store may have special characters
 	for _, dir := range dirs {

@@ -68,7 +68,9 @@ func withDamaged(nights []storedNight, damaged []string) []storedNight {
 // isIntact reports whether a record that is valid JSON also has what every nightly run writes.
 func isIntact(night *reports.Night) bool {
 	return !night.Started.IsZero() && lists.All(night.Tests, func(t reports.NightTest) bool {
-		return lists.All(t.Failures, func(f *reports.NightFailure) bool { return f != nil && len(f.Symptoms) > 0 })
+		return lists.All(slices.Concat(t.Failures, t.Suspects), func(f *reports.NightFailure) bool {
+			return f != nil && len(f.Symptoms) > 0
+		})
 	})
 }
 
@@ -116,23 +118,24 @@ func write(dir string, r *reports.Night) error {
 	return nil
 }
 
-// addRun records a run, so that later nightly runs know it even if the checker is killed.
-func (j *job) addRun(made reports.Made) {
+// addRun records a run, so that later nightly runs know it even if the checker is killed. It returns its index.
+func (j *job) addRun(made reports.Made) int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.record.Made = append(j.record.Made, made)
 	_ = j.saveRecord() // saved again after the test, which reports an error
+	return len(j.record.Made) - 1
 }
 
-// completeRun records the directory and the verdict of the run that was added with an ID.
-func (j *job) completeRun(id string, run reports.NightRun) {
+// updateRun records what is known of the run with an index.
+func (j *job) updateRun(index int, run reports.NightRun) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	for i := range j.record.Made {
-		if m := &j.record.Made[i]; m.ID == id {
-			m.Path, m.ID, m.Verdict = run.Path, run.ID, run.Verdict
-		}
-	}
+	m := &j.record.Made[index]
+	m.Path = run.Path
+	m.ID = run.ID
+	m.Verdict = run.Verdict
+	_ = j.saveRecord() // saved again after the test, which reports an error
 }
 
 // findRuns completes the records of runs that were in progress when their nightly run was killed. They end and are

@@ -111,10 +111,22 @@ func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, coun
 		order.shard = Shard{f.Test.Series%variantSeries + 1, variantSeries}
 		f.Test.Series++
 	}
+	order.after = &reports.Rotation{Reported: f.Symptoms}
+	if f.Symptoms[0].Kind != recurrence.NoStart {
+		// The symptoms of other bugs must not end the variants.
+		order.after.Reported = k.symptoms(func(other *reports.NightFailure) bool {
+			return other != f && other.Symptoms[0].Kind != recurrence.NoStart
+		})
+	}
+	// A failure that waits for its bisection need only be seen, because the time is better spent on the commits.
+	order.stops = f.Good != "" && f.State == reports.FailureUndecided && r.shownBy == nil
 	found, err := k.searchTest(ctx, f.Test, order)
 	if err != nil {
 		r.doubt = err.Error()
 		return
+	}
+	if count == 0 && f.State == reports.FailureUndecided {
+		f.Run = loadRun(harness.Directory(found.Latest)) // so that the summary can say how to repeat it
 	}
 	r.addKnown(f, found.Known)
 	for _, failure := range found.Failures {
@@ -125,15 +137,18 @@ func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, coun
 			r.others = append(r.others, otherFailure{shown, failure.Tests})
 		}
 	}
+	for _, suspect := range found.Suspects {
+		k.noteSuspect(suspect)
+	}
 	passes, doubt := repeat.Passes(found, wanted(f))
 	r.Passed += passes
 	r.doubt = cmp.Or(r.doubt, doubt)
 }
 
-// repeat runs the test of an earlier failure and then its variants, until end. It returns the other failures that
-// these have shown, and does not declare the failure gone, because the night may still find it.
-func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.Time) []*reports.NightFailure {
-	k.say("repeating an earlier failure: %s", f.Title)
+// repeat runs the test of an earlier failure and then its variants, until end. It does not declare the failure gone,
+// because the night may still find it.
+func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.Time) {
+	defer k.during("repeating an earlier failure: %s", f.Title)()
 	var r repetition
 	k.runVariants(ctx, f, 0, end, &r)
 	r.Failed = 0 // Only new seeds count towards the rate.
@@ -147,7 +162,7 @@ func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.
 	}
 	switch {
 	case r.shownBy != nil:
-		confirm(f, r.shownBy)
+		k.confirm(f, r.shownBy)
 		f.Failed += r.Failed
 		f.Tried += r.Decided()
 	case r.accepted != "":
@@ -158,21 +173,24 @@ func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.
 		f.Passed += r.Passed
 		f.PassedNights++
 		f.Why = fmt.Sprintf("%d must pass", passesNeeded(f))
-		k.hasPassed[f] = true
+		k.about(f).hasPassed = true
 	case len(r.others) > 0:
 		f.Why = "its tests have failed in other ways"
 	default:
 		f.Why = "its repetitions show nothing: " + text.Short(reports.Lines(cmp.Or(r.doubt, "none was decided")), maxReason)
-		k.isIdle[f] = true
+		k.about(f).isIdle = true
 	}
-	return lists.Map(r.others, func(other otherFailure) *reports.NightFailure { return other.NightFailure })
+	for _, other := range r.others {
+		k.note(other.NightFailure)
+	}
 }
 
 // maxReason bounds the characters of an error in the record of a failure.
 const maxReason = 300
 
 // confirm records that this night has seen an earlier failure again, in the run of found.
-func confirm(f, found *reports.NightFailure) {
+func (k *tracker) confirm(f, found *reports.NightFailure) {
+	k.say("%s: %s", reports.FailureRemains, f.Title)
 	f.State = reports.FailureRemains
 	f.Why = ""
 	f.Run = found.Run

@@ -21,32 +21,38 @@ type result struct {
 	again   []reports.NightRun
 	failed  []reports.NightRun
 	took    time.Duration
-	search  string // the directory of its search, below the store
-	// otherSearch and tested are as in [reports.NightTest].
-	otherSearch, tested string
 }
 
 // runTest repeats the earlier failures of the test with an index, runs the test, and examines its new failures.
 func (j *job) runTest(ctx context.Context, index int) (r result) {
-	t := j.tests[index]
 	started := time.Now()
 	defer func() { r.took = time.Since(started) }()
-	if err := j.ready[systemKey(t)](ctx); ctx.Err() != nil {
+	k := j.newTracker(index)
+	t := k.test
+	done := k.remind("building " + t.System)
+	err := j.ready[systemKey(t)](ctx)
+	done()
+	if ctx.Err() != nil {
 		return r.interrupted()
 	} else if err != nil {
 		return result{outcome: reports.Failed, why: err.Error()}
 	}
-	k := j.newTracker(index)
 	defer k.save()
 	if t.fillsNight {
-		end := shareOf(j.deadline, max(1, (len(j.tests)-index)/j.record.Parallel))
+		// A first build can take longer than a short night, so the builds do not count.
+		built := time.Since(started)
+		built = max(built, time.Duration(j.buildTime.Add(int64(built)))/time.Duration(j.record.Parallel))
+		end := shareOf(j.deadline.Add(built), max(1, (len(j.tests)-index)/j.record.Parallel))
+		overtime := end.Add(time.Until(end) / overtimeShare)
 		const repeatShare = 2 // The earlier failures get at most half of the time.
-		r = k.explore(ctx, k.repeatEarlier(ctx, shareOf(end, repeatShare)), end)
-	} else if others := k.repeatEarlier(ctx, j.endOfShare()); t.fixed != nil {
-		r = k.explore(ctx, others, time.Time{})
+		k.repeatEarlier(ctx, shareOf(end, repeatShare))
+		r = k.explore(ctx, end, overtime)
+	} else if t.fixed != nil {
+		k.repeatEarlier(ctx, j.endOfShare())
+		r = k.explore(ctx, time.Now().Add(t.Plan.TimeLimit), j.endOfShare().Add(t.Plan.TimeLimit))
 	} else {
-		r = j.runSingle(ctx, t)
-		k.examine(ctx, slices.Concat(k.failuresOf(r), others), j.endOfShare())
+		k.repeatEarlier(ctx, j.endOfShare())
+		r = k.runSingle(ctx)
 	}
 	if ctx.Err() == nil {
 		k.conclude()
@@ -65,17 +71,25 @@ func (j *job) directoryOf(run *reports.NightRun) harness.Directory {
 	return harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(run.Path)))
 }
 
-// failuresOf returns the failure of a single run, if the tracker is to follow it. Its repetitions do not count
-// towards its rate, because they have the seed that has failed.
-func (k *tracker) failuresOf(r result) []*reports.NightFailure {
-	if r.outcome != reports.Invalid || !k.isActive() {
-		return nil
+// runSingle runs a test that is no search, and examines its failure. That is published before its repetitions, which
+// do not count towards its rate, because they have the seed that has failed.
+func (k *tracker) runSingle(ctx context.Context) result {
+	j := k.job
+	r := j.runSingle(ctx, k.test)
+	if r.outcome == reports.Invalid && k.isActive() {
+		// After an error the outcome of the test still counts.
+		if f, err := failureOfRun(j.directoryOf(r.run)); err == nil && !k.isFollowedElsewhere(f) {
+			k.note(f)
+		}
 	}
-	f, err := failureOfRun(k.job.directoryOf(r.run))
-	if err != nil || k.isFollowedElsewhere(f) {
-		return nil // the outcome of the test still counts
+	if r.outcome == reports.Invalid && !k.record.Quarantined() {
+		r.repeat(ctx, j, k.test)
 	}
-	return []*reports.NightFailure{f}
+	k.examine(ctx, j.endOfShare(), true)
+	if r.outcome == reports.Failed && len(r.failed) > 0 && r.failed[0].Path != "" {
+		r.why += k.traceStart(ctx, j.directoryOf(&r.failed[0]), j.endOfShare())
+	}
+	return r
 }
 
 // withFailures makes a result invalid if only a repetition has shown a failure in this night.
@@ -88,8 +102,8 @@ func (k *tracker) withFailures(r result) result {
 	return r
 }
 
-// runSingle runs a test once, and again if the harness failed. A violation is repeated with the same
-// seed and schedule. A known bug is searched with one seed after the other.
+// runSingle runs a test once, and again if the harness failed. A known bug is searched with one seed after the
+// other.
 func (j *job) runSingle(ctx context.Context, t Test) (r result) {
 	started := time.Now()
 	plan := t.Plan
@@ -118,9 +132,6 @@ func (j *job) runSingle(ctx context.Context, t Test) (r result) {
 		r.outcome = reports.Calm
 	default:
 		r.outcome = reports.Outcome(r.run.Verdict)
-	}
-	if known := j.Matrix.quarantineOf(t.Name, j.started); r.outcome == reports.Invalid && (known == nil || known.Expired) {
-		r.repeat(ctx, j, t)
 	}
 	return r
 }
@@ -179,16 +190,20 @@ func (j *job) foundViolation(plan *harness.Plan) *reports.NightRun {
 // runPlan performs a run. An error is a failure of the harness.
 func (j *job) runPlan(ctx context.Context, plan harness.Plan) reports.NightRun {
 	started := time.Now()
-	id := rundir.NewID(started)
-	j.addRun(reports.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: started})
-	run, err := j.Run(context.WithValue(ctx, runIDKey{}, id), plan)
+	index := j.addRun(reports.Made{Name: plan.Name, Seed: plan.Seed, Started: started})
+	newID := func() string {
+		id := rundir.NewID(started)
+		j.updateRun(index, reports.NightRun{Digest: reports.Digest{ID: id}})
+		return id
+	}
+	run, err := j.Run(context.WithValue(ctx, newIDKey{}, newID), plan)
 	if err != nil {
 		run.Digest = reports.Digest{
 			ID: run.ID, Name: plan.Name, Started: started, Ended: time.Now(), Seed: plan.Seed,
 			Verdict: harness.StatusFailed.String(), Headline: err.Error(),
 		}
 	}
-	j.completeRun(id, run)
+	j.updateRun(index, run)
 	j.addAssertions(ctx, &run)
 	run.Under = nil // large, and not shown
 	return run

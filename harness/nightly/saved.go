@@ -46,7 +46,7 @@ func failureOfSearch(f reports.Failure) *reports.NightFailure {
 	dir := harness.Directory(filepath.Dir(f.Report))
 	failure := &reports.NightFailure{
 		Title: f.Title, LikelyCause: f.LikelyCause, LookAt: f.LookAt, Symptoms: []reports.Symptom{f.Symptom()},
-		Run: loadRun(dir),
+		Run: loadRun(dir), Release: f.Release,
 	}
 	// Without its test the failure still counts, and the next night says that it cannot repeat it.
 	failure.Test, _ = saveTest(dir)
@@ -98,8 +98,8 @@ func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	}
 	failure := outcome.Failure()
 	test := reports.SavedTest{
-		Plan: string(text), HasFaults: failure.HadFaults, Known: failure.Known, LostChecks: failure.LostChecks,
-		Findings: saveFindings(outcome.Judgement.Results),
+		Plan: string(text), HasFaults: failure.HadFaults, LostChecks: failure.LostChecks,
+		Known: lists.Map(outcome.Judgement.Known, entryOf), Findings: saveFindings(outcome.Judgement.Results),
 	}
 	if plan.Faultless() {
 		return test, nil

@@ -24,15 +24,22 @@ func isSearch(dir string) bool {
 func (p *part) copySearches(runs string) {
 	for i := range p.Tests {
 		t := &p.Tests[i]
-		for _, search := range []*string{&t.Search, &t.OtherSearch} {
-			if !isSearch(*search) || files.Same(p.store, runs) {
+		copies := make(map[string]string)
+		for _, search := range t.SearchDirs() {
+			copies[search] = search
+			if !isSearch(search) || files.Same(p.store, runs) {
 				continue
 			}
-			copied, err := p.copySearch(runs, *search)
+			copied, err := p.copySearch(runs, search)
 			if err != nil {
 				p.Notes = append(p.Notes, fmt.Sprintf("The search %s has no page: %v.", t.Title(), err))
 			}
-			*search = copied
+			copies[search] = copied
+		}
+		t.Search = copies[t.Search]
+		t.OtherSearch = copies[t.OtherSearch]
+		for i := range t.Searches {
+			t.Searches[i].Dir = copies[t.Searches[i].Dir]
 		}
 	}
 }

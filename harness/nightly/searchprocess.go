@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// A searchOrder describes a search of a night, which continues after a violation.
+// A searchOrder describes a search of a night.
 type searchOrder struct {
 	plan           harness.Plan
 	fixed          []string // the keys of the plan that it does not vary
@@ -29,8 +29,11 @@ type searchOrder struct {
 	// Without a shard, the first one is the unchanged test.
 	variants int
 	shard    Shard
-	// say gets its lines of progress. It may be nil.
-	say func(line string)
+	// stops lets the search end at its first failure that after has not reported.
+	stops bool
+	// say gets its lines of progress, and interim its results so far. Both may be nil.
+	say     func(line string)
+	interim func(*reports.Exploration)
 }
 
 // search runs a search, and records the runs that it has kept, so that the cleaner knows them.
@@ -47,7 +50,7 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 		_ = os.RemoveAll(found.Dir) // the night reports the result, and a page would pass for that of a search
 	}
 	kept := []string{harness.Directory(found.Latest).Report()}
-	for _, f := range found.Failures {
+	for _, f := range slices.Concat(found.Failures, found.Suspects) {
 		kept = append(kept, f.First, f.Report)
 	}
 	for _, u := range found.Undecided {
@@ -73,13 +76,19 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 func searchInProcess(ctx context.Context, checker string, order searchOrder) (*reports.Exploration, error) {
 	c := call{checker: checker, plan: order.plan, keys: order.fixed, after: order.after, say: order.say}
 	c.limit = 2*order.budget + 2*endLimit(order.plan)
-	return ask[reports.Exploration](ctx, c, nil, order.arguments()...)
+	isResult := func(e *reports.Exploration) bool {
+		if e.InProgress && order.interim != nil {
+			order.interim(e)
+		}
+		return !e.InProgress
+	}
+	return ask(ctx, c, isResult, order.arguments()...)
 }
 
 // arguments returns the command line of the search, without its files.
 func (o searchOrder) arguments() []string {
 	args := []string{
-		"explore", "--collect", "--budget", o.budget.String(), "--shrink", o.shrink.String(),
+		"explore", fmt.Sprint("--collect=", !o.stops), "--budget", o.budget.String(), "--shrink", o.shrink.String(),
 		"--parallel", fmt.Sprint(o.parallel),
 	}
 	if o.variants > 0 {

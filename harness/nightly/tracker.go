@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -21,14 +21,29 @@ type tracker struct {
 	// record is the tracker's own copy of the test's record. [tracker.save] publishes its failures and its rotation.
 	record reports.NightTest
 
-	// hasPassed has the earlier failures whose tests have passed in this night, and isIdle those whose tests have decided
-	// nothing.
-	hasPassed, isIdle map[*reports.NightFailure]bool
-	// isBisected has the failures that this night has bisected.
-	isBisected map[*reports.NightFailure]bool
-	// echoes has, for a new failure, an earlier one that some of its variants have shown, and relatives an earlier one
-	// with its kind, another form of that kind, or its hint.
-	echoes, relatives map[*reports.NightFailure]*reports.NightFailure
+	// notes has what only this night needs to know about each failure. Use [tracker.about].
+	notes map[*reports.NightFailure]*failureNotes
+	// unsampled has the failures whose tests wait for their variants.
+	unsampled []*reports.NightFailure
+	// isNoted has the reports of the failures that the searches have announced, and reported has the symptoms of
+	// those that have stopped a search.
+	isNoted  map[string]bool
+	reported []reports.Symptom
+}
+
+// failureNotes is what a night knows about a failure besides its record.
+type failureNotes struct {
+	// hasPassed is true if its tests have passed, and isIdle if they have decided nothing.
+	hasPassed, isIdle bool
+	// isSuspected is true if a test has shown it, but the search could not decide whether that counts.
+	isSuspected bool
+	// These say which steps it has had.
+	isBisected, isExplained, isRetried bool
+	// frequent is the run of the test that fails most often, if that is not the run of the failure.
+	frequent *reports.NightRun
+	// echo is an earlier failure that some of its variants have shown. relative is one with its kind, another form of that
+	// kind, or its hint. joined is the failure of which it has become a symptom.
+	echo, relative, joined *reports.NightFailure
 }
 
 // maxFailures bounds the failures of one test that a night passes on. Further ones only make the test invalid.
@@ -39,16 +54,20 @@ func (j *job) newTracker(index int) *tracker {
 	defer j.mu.Unlock()
 	record := j.record.Tests[index]
 	record.Failures = copyFailures(record.Failures)
+	record.Suspects = copyFailures(record.Suspects)
 	t := j.tests[index]
 	t.Plan.Runs = j.Runs
 	return &tracker{
 		job: j, test: t, index: index, record: record,
-		hasPassed:  make(map[*reports.NightFailure]bool),
-		isIdle:     make(map[*reports.NightFailure]bool),
-		isBisected: make(map[*reports.NightFailure]bool),
-		echoes:     make(map[*reports.NightFailure]*reports.NightFailure),
-		relatives:  make(map[*reports.NightFailure]*reports.NightFailure),
+		notes: make(map[*reports.NightFailure]*failureNotes), isNoted: make(map[string]bool),
 	}
+}
+
+func (k *tracker) about(f *reports.NightFailure) *failureNotes {
+	if k.notes[f] == nil {
+		k.notes[f] = new(failureNotes)
+	}
+	return k.notes[f]
 }
 
 // isActive reports whether the failures of the test are followed. Those that are expected or quarantined are not.
@@ -61,16 +80,53 @@ func (k *tracker) save() {
 	j := k.job
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.record.Tests[k.index].Failures = copyFailures(k.record.Failures)
-	j.record.Tests[k.index].Rotation = k.record.Rotation
+	t := &j.record.Tests[k.index]
+	t.Failures = copyFailures(k.record.Failures)
+	t.Suspects = copyFailures(k.record.Suspects)
+	t.Rotation = k.record.Rotation
+	t.Searches = slices.Clone(k.record.Searches)
+	t.Search = k.record.Search
+	t.OtherSearch = k.record.OtherSearch
+	t.Tested = k.record.Tested
 	_ = j.save() // saved again after the test, which reports an error
 }
 
-// say prints a line of progress.
+// say prints a line of progress, and shows it on the page. Unlike the other methods, it is safe for concurrent use.
 func (k *tracker) say(format string, args ...any) {
-	k.job.mu.Lock()
-	defer k.job.mu.Unlock()
-	fmt.Fprintf(k.job.Out, "%s: %s\n", k.record.Title(), reports.Lines(fmt.Sprintf(format, args...)))
+	j := k.job
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	t := &j.record.Tests[k.index]
+	t.Activity = reports.Lines(fmt.Sprintf(format, args...))
+	fmt.Fprintf(j.Out, "%s: %s\n", t.Title(), t.Activity)
+	_ = j.save() // saved again after the test, which reports an error
+}
+
+// relay prints a line of a child process.
+func (k *tracker) relay(line string) { k.say("%s", line) }
+
+// during announces a step, and reminds of it until done is called.
+func (k *tracker) during(format string, args ...any) (done func()) {
+	k.say(format, args...)
+	return k.remind(fmt.Sprintf(format, args...))
+}
+
+// remind says from time to time that a step goes on. The intervals grow, but stay below the ten minutes of silence
+// after which some CI systems end a job.
+func (k *tracker) remind(step string) (done func()) {
+	const firstPause, maxPause = 30 * time.Second, 8 * time.Minute
+	ctx, cancel := context.WithCancel(context.Background())
+	began := time.Now()
+	var reminding sync.WaitGroup
+	reminding.Go(func() {
+		for pause := firstPause; wait.Sleep(ctx, pause); pause = min(2*pause, maxPause) {
+			k.say("after %s still %s", time.Since(began).Round(time.Second), step)
+		}
+	})
+	return func() {
+		cancel()
+		reminding.Wait()
+	}
 }
 
 func (k *tracker) inState(state reports.FailureState) []*reports.NightFailure {
@@ -82,11 +138,10 @@ func shareOf(end time.Time, parts int) time.Time {
 	return time.Now().Add(time.Until(end) / time.Duration(parts))
 }
 
-// repeatEarlier repeats the failures of earlier nights, each in an equal part of the time until end. It returns the
-// other failures that their tests have shown.
-func (k *tracker) repeatEarlier(ctx context.Context, end time.Time) (others []*reports.NightFailure) {
+// repeatEarlier repeats the failures and the suspects of earlier nights, each in an equal part of the time until end.
+func (k *tracker) repeatEarlier(ctx context.Context, end time.Time) {
 	if !k.isActive() {
-		return nil
+		return
 	}
 	earlier := k.inState(reports.FailureUndecided)
 	// If the time does not suffice for all, those that have had the fewest repetitions come first.
@@ -95,140 +150,24 @@ func (k *tracker) repeatEarlier(ctx context.Context, end time.Time) (others []*r
 		if ctx.Err() != nil || i > 0 && time.Now().After(end) {
 			break
 		}
-		others = append(others, k.repeat(ctx, f, shareOf(end, len(earlier)-i))...)
-		k.save()
-	}
-	return others
-}
-
-// add adds the failures that the night has found. Until about end, it runs variants of the new ones, which show how
-// often they occur and which of them are one bug.
-func (k *tracker) add(ctx context.Context, found []*reports.NightFailure, end time.Time) {
-	if !k.isActive() {
-		return
-	}
-	for i, f := range found {
-		added := k.match(f)
-		k.save()
-		// Without a sample, a symptom of an old bug passes for a new one, and is gone only after very many tests.
-		hasTime := k.test.fillsNight || time.Now().Before(end)
-		// Only later nights use the sample of a single run, and on a worker it would delay the result.
-		isUseful := k.test.fixed != nil || !k.job.IsWorker
-		if added != nil && isUseful && ctx.Err() == nil && hasTime {
-			k.sample(ctx, added, shareOf(end, len(found)-i))
+		if !f.WasSeen() { // the variants of another failure may have shown it
+			k.repeat(ctx, f, shareOf(end, len(earlier)-i+len(k.record.Suspects)))
 			k.save()
 		}
 	}
-}
-
-// match adds a failure, unless the test has one like it. It returns the failure whose test has changed, or nil.
-func (k *tracker) match(found *reports.NightFailure) *reports.NightFailure {
-	alike := lists.Filter(k.record.Failures, found.Resembles)
-	alike = lists.Filter(alike, (*reports.NightFailure).IsOpen)
-	switch {
-	case slices.ContainsFunc(alike, (*reports.NightFailure).WasSeen):
-		return nil
-	case len(alike) > 0:
-		// Its own test has not shown the failure, so the one that has is kept for the next night.
-		f := alike[0]
-		confirm(f, found)
-		f.Test = found.Test
-		f.Failed = found.Failed
-		f.Tried = found.Tried
-		return f
-	case len(k.record.Failures) >= maxFailures:
-		return nil
-	}
-	isRelative := func(f *reports.NightFailure) bool {
-		return f.WasSeen() && (sharesKind(f, found) || f.LookAt != "" && f.LookAt == found.LookAt)
-	}
-	isOtherForm := func(f *reports.NightFailure) bool { return f.WasSeen() && missesWrite(f) && missesWrite(found) }
-	if i := slices.IndexFunc(k.record.Failures, isRelative); i >= 0 {
-		relative := k.record.Failures[i]
-		if relative.IsFresh() {
-			relative.Symptoms = append(relative.Symptoms, found.Symptoms...)
-			return nil
-		}
-		k.relatives[found] = relative
-	} else if i := slices.IndexFunc(k.record.Failures, isOtherForm); i >= 0 {
-		k.relatives[found] = k.record.Failures[i]
-	}
-	found.State = reports.FailureNew
-	if k.record.Uncompared != "" {
-		found.State = reports.FailureFirstSeen
-	}
-	found.Since = k.job.record.Started
-	found.SinceCommit = k.record.Commit
-	found.Good = k.record.LastCommit
-	k.record.Failures = append(k.record.Failures, found)
-	k.say("%s: %s", found.State, found.Title)
-	return found
-}
-
-// sharesKind reports whether a failure has had the kind of one that was just found, whatever their mechanisms are.
-func sharesKind(f, found *reports.NightFailure) bool {
-	return slices.ContainsFunc(wanted(f).Symptoms, recurrence.Identity(found.Symptoms[0]).Matches)
-}
-
-// missesWrite reports whether a failure has shown as an answer without an acknowledged write. Whether that is a lost
-// write or only a stale read often depends on the reads that follow.
-func missesWrite(f *reports.NightFailure) bool {
-	kinds := []string{"lost-write", "stale-read", known.StaleUpdate}
-	return slices.ContainsFunc(f.Symptoms, func(s reports.Symptom) bool { return slices.Contains(kinds, s.Kind) })
-}
-
-// joinRelatives makes each new failure with a relative a symptom of that, unless it has a commit of its own. One bug
-// often gets several likely causes, so only a commit shows that there are two.
-func (k *tracker) joinRelatives() {
-	for _, f := range slices.Clone(k.record.Failures) {
-		if relative := k.relatives[f]; relative != nil && f.Culprit == "" {
-			k.merge(f, relative)
-		}
-	}
-}
-
-// sample runs variants of a failure that this night has found. Whatever they show belongs to the same bug, unless an
-// earlier night has found it too.
-func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.Time) {
-	var r repetition
-	k.runVariants(ctx, f, sampleVariants, end, &r)
-	f.Failed = r.Failed
-	var sibling *reports.NightFailure
-	for _, other := range r.others {
-		i := slices.IndexFunc(k.record.Failures, func(listed *reports.NightFailure) bool {
-			return listed != f && listed.IsOpen() && listed.Resembles(other.NightFailure)
-		})
-		switch {
-		case i < 0:
-			f.Symptoms = append(f.Symptoms, other.Symptoms...)
-			f.Failed += other.tests
-		case k.record.Failures[i].IsFresh():
-			sibling = k.record.Failures[i]
-		default:
-			k.echoes[f] = k.record.Failures[i]
-			k.match(other.NightFailure)
-		}
-	}
-	f.Tried = f.Failed + r.Passed
-	if sibling != nil && f.IsFresh() {
-		k.merge(f, sibling)
-	}
-}
-
-// merge makes a new failure a further symptom of another one.
-func (k *tracker) merge(f, into *reports.NightFailure) {
-	into.Symptoms = append(into.Symptoms, f.Symptoms...)
-	k.record.Failures = slices.DeleteFunc(k.record.Failures, func(other *reports.NightFailure) bool { return other == f })
+	k.retrySuspects(ctx, end)
 }
 
 // conclude decides about the earlier failures that this night has not seen. The test must have run to its end.
 func (k *tracker) conclude() {
 	for _, f := range k.inState(reports.FailureUndecided) {
 		switch {
-		case k.hasPassed[f] && f.Passed >= passesNeeded(f):
+		case k.about(f).isSuspected:
+			f.Why = "a test has shown it, but could not decide whether that counts"
+		case k.about(f).hasPassed && f.Passed >= passesNeeded(f):
 			f.State = reports.FailureGone
 			f.Why = ""
-		case k.isIdle[f]:
+		case k.about(f).isIdle:
 			f.IdleNights++
 			if f.IdleNights >= maxIdleNights {
 				f.State = reports.FailureDropped
@@ -238,12 +177,10 @@ func (k *tracker) conclude() {
 	}
 }
 
-// seenSymptoms returns the symptoms of the failures that this night has seen, which a search need not shrink again.
-func (k *tracker) seenSymptoms() (symptoms []reports.Symptom) {
-	for _, f := range k.record.Failures {
-		if f.WasSeen() {
-			symptoms = append(symptoms, f.Symptoms...)
-		}
+// symptoms returns those of some failures.
+func (k *tracker) symptoms(of func(*reports.NightFailure) bool) (symptoms []reports.Symptom) {
+	for _, f := range lists.Filter(k.record.Failures, of) {
+		symptoms = append(symptoms, f.Symptoms...)
 	}
 	return symptoms
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/bisect"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -37,6 +39,15 @@ type buggy struct {
 	isHidden bool
 	// newestSuspect lets the bisections leave a range that ends with this commit.
 	newestSuspect string
+	// failedOf12 has the number of variants in a dozen that fail for each bug, if that is not 6.
+	failedOf12 map[string]int
+	// changeSearch changes the result of a search that is not of variants, before it is published. It may be nil.
+	changeSearch func(*reports.Exploration, searchOrder) error
+	// whileSearching is called after a search has published its result so far. It may be nil.
+	whileSearching func()
+	// budget replaces the hour of a night, and bisectionTime is what each bisection takes.
+	budget, bisectionTime time.Duration
+	out                   strings.Builder
 	// keptNights replaces the default of the matrix, unless it is 0.
 	keptNights int
 
@@ -111,21 +122,39 @@ func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*reports
 		})
 	}
 	if order.variants == 0 {
-		time.Sleep(order.budget)
-		for kind := range b.bugs {
+		for _, kind := range slices.Sorted(maps.Keys(b.bugs)) {
 			if !b.isHidden {
 				fail(kind, uint64(len(b.kindBySeed)+1), 1)
 			}
 		}
+		if b.changeSearch != nil {
+			if err := b.changeSearch(e, order); err != nil {
+				return nil, err
+			}
+		}
+		order.interim(e)
+		if b.whileSearching != nil {
+			b.whileSearching()
+		}
+		if e.Decided > 0 && (!order.stops || lists.All(e.Failures, order.after.HasReported)) {
+			time.Sleep(order.budget)
+		}
 		return e, nil
 	}
+	time.Sleep(order.shrink)
 	e.Tests = order.variants
 	e.Decided = order.variants
 	if order.shard == (Shard{}) {
 		return e, nil // The unchanged test passes, as it does after most edits.
 	}
 	if kind := b.kindBySeed[order.plan.Seed]; b.bugs[kind] != "" {
-		fail(kind, order.plan.Seed, order.variants/2)
+		failed, isSet := b.failedOf12[kind]
+		if !isSet {
+			failed = 6
+		}
+		if failed > 0 {
+			fail(kind, order.plan.Seed, order.variants*failed/12)
+		}
 	}
 	if b.changeVariants != nil {
 		return e, b.changeVariants(e)
@@ -133,14 +162,20 @@ func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*reports
 	return e, nil
 }
 
-func (b *buggy) bisect(_ context.Context, _ string, _ harness.Plan, o bisect.Options) (*bisect.Result, error) {
+func (b *buggy) bisect(_ context.Context, _ call, o bisect.Options) (*bisect.Result, error) {
 	b.bisections = append(b.bisections, o)
+	time.Sleep(min(b.bisectionTime, o.Budget))
 	if b.newestSuspect != "" {
 		return &bisect.Result{Outcome: bisect.Range, Commits: []bisect.Commit{{Hash: b.newestSuspect}}}, nil
 	}
 	plan, err := harness.LoadPlan(o.Run.Plan())
 	commit := bisect.Commit{Hash: b.bugs[b.kindBySeed[plan.Seed]], Subject: "change"}
-	return &bisect.Result{Outcome: bisect.Found, Commits: []bisect.Commit{commit}, Evidence: "it fails 6 of 12"}, err
+	if !strings.Contains(b.git("rev-list", o.Good+".."+o.Bad), commit.Hash) {
+		return &bisect.Result{Outcome: bisect.Older, Evidence: "the good commit fails too"}, err
+	}
+	return &bisect.Result{
+		Outcome: bisect.Found, Commits: []bisect.Commit{commit}, Evidence: "it fails 6 of 12", BadFailures: 6, GoodPasses: 30,
+	}, err
 }
 
 // night runs a night of an hour, and fails unless it has a headline.
@@ -151,16 +186,18 @@ func (b *buggy) night(headline string) (night *reports.Night, dir string) {
 	plan.System = filepath.Join(b.dir, "store.yaml")
 	plan.ResolveSystem("")
 	matrix := Searches(plan, func(string) bool { return false })
-	matrix.Budget = time.Hour
+	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	matrix.Keep.Nights = cmp.Or(b.keptNights, matrix.Keep.Nights)
 	night, dir, err := Run(b.t.Context(), Options{
-		Matrix: matrix, Only: []string{"store-explore"}, Runs: b.runs, Out: io.Discard, Checker: "checker", Run: b.run,
+		Matrix: matrix, Only: []string{"store-explore"}, Runs: b.runs, Out: &b.out, Checker: "checker", Run: b.run,
 		runSearch: b.search, runBisection: b.bisect,
 	})
 	b.must(err)
 	status := harness.StatusInvalid
-	if strings.Contains(headline, "no longer run") {
+	if strings.Contains(headline, "no longer run") || strings.Contains(headline, "undecided") {
 		status = harness.StatusUnknown
+	} else if strings.HasPrefix(headline, "No test ran") {
+		status = harness.StatusFailed
 	} else if strings.HasPrefix(headline, "No failure") {
 		status = harness.StatusValid
 	}
@@ -207,7 +244,7 @@ func TestEachFailureIsNewStillThereOrGone(t *testing.T) {
 		head := b.commit()
 		first, _ := b.night("1 failure: 1 new.")
 		b.wantInReports(first, "a crash", "the cause of crash", b.bugs["crash"][:12], "run --config")
-		if o := b.bisections[0]; o.Good != clean.Tests[0].Commit || o.Bad != head || o.Budget > time.Hour/2 {
+		if o := b.bisections[0]; o.Good != clean.Tests[0].Commit || o.Bad != head {
 			t.Errorf("the bisection had the options %+v", o)
 		}
 		if first.Spent != time.Hour {
@@ -227,7 +264,7 @@ func TestEachFailureIsNewStillThereOrGone(t *testing.T) {
 		delete(b.bugs, "loss")
 		b.night("No failure; 1 gone.")
 		last, _ := b.night("No failure.")
-		if searches := last.Tests[0].Rotation.Searches; searches != 12 {
+		if searches := last.Tests[0].Rotation.Searches; searches != 8 {
 			t.Errorf("six nights have continued each other for %d searches", searches)
 		}
 	})
@@ -268,7 +305,7 @@ func TestThePassesOfSeveralNightsAddUpWithDifferentSeeds(t *testing.T) {
 		b.changeVariants = func(e *reports.Exploration) error { e.Decided = 9; return nil }
 		b.night("1 failure: 1 not shown to be gone.")
 		night, _ := b.night("No failure; 1 gone.")
-		if f := night.Tests[0].Failures[0]; f.Passed != 20 || b.orders[1].shard == b.orders[5].shard {
+		if f := night.Tests[0].Failures[0]; f.Passed != 20 || b.orders[1].shard == b.orders[4].shard {
 			t.Errorf("%d tests have passed, in the series %v and %v", f.Passed, b.orders[0].shard, b.orders[3].shard)
 		}
 	})
@@ -296,7 +333,7 @@ func TestAFailureThatCannotBeJudgedIsDroppedAndNotGone(t *testing.T) {
 func TestTheSymptomsOfOneBugAreOneFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBuggy(t)
-		b.bugs = map[string]string{"loss": "1", "stale": "1"}
+		b.bugs = map[string]string{"loss": "old", "stale": "old"}
 		b.changeVariants = func(e *reports.Exploration) error {
 			other := e.Failures[0]
 			other.Kind = map[string]string{"loss": "stale", "stale": "loss"}[other.Kind]
@@ -396,17 +433,6 @@ func TestAFailureSurvivesAConcurrentNightAndAKilledOne(t *testing.T) {
 	}
 }
 
-func TestANewFailureAtTheSameCommitIsNotBisected(t *testing.T) {
-	withOneFailure(t, "rare", func(b *buggy, _ string) {
-		b.bugs["loss"] = "an old commit"
-		night, _ := b.night("2 failures: 1 new, 1 still there.")
-		b.wantInReports(night, "the same commit")
-		if len(b.bisections) != 1 {
-			t.Errorf("bisections: %+v", b.bisections)
-		}
-	})
-}
-
 func TestTheNextNightContinuesABisectionThatHasLeftARange(t *testing.T) {
 	withOneFailure(t, "range", func(b *buggy, _ string) {
 		good := b.bugs["crash"]
@@ -452,7 +478,7 @@ func TestAStaleReadBesideALostWriteIsNewOnlyWithACommitOfItsOwn(t *testing.T) {
 
 func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 	withOneFailure(t, "single run", func(b *buggy, _ string) {
-		order := b.orders[len(b.orders)-2]
+		order := b.orders[len(b.orders)-1]
 		j := &job{
 			Options: Options{
 				Matrix: newMatrix("matrix"), Runs: b.runs, Checker: "checker", Out: io.Discard, runSearch: b.search,
@@ -463,7 +489,9 @@ func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 		found := failureOfSearch(reports.Failure{Kind: "crash", Report: b.writeRun(order.plan, "invalid").Report()})
 		for _, j.IsWorker = range []bool{true, false} {
 			j.record.Tests[0].Failures = nil
-			j.newTracker(0).add(b.t.Context(), []*reports.NightFailure{found}, time.Now().Add(time.Minute))
+			k := j.newTracker(0)
+			k.note(found)
+			k.sampleAll(b.t.Context(), time.Now().Add(time.Minute))
 			if j.IsWorker && found.Tried > 0 {
 				b.t.Error("a worker has run variants")
 			}

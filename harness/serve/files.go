@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 	"github.com/capsize-raft/capsize/reports/site"
 )
@@ -148,6 +149,9 @@ func (s *Server) file(w http.ResponseWriter, r *http.Request) {
 	default:
 		header.Set("Content-Type", "application/octet-stream")
 		header.Set("Content-Disposition", fmt.Sprintf("attachment; filename=%q", safeName(path.Base(name))))
+	}
+	if name == rundir.SearchPage && s.store.Directory(dir).InProgress() { // also the page of a night
+		header.Set("Refresh", reloadSeconds)
 	}
 	if name == "report.html" {
 		header.Set("Vary", "Accept")

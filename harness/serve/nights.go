@@ -56,8 +56,9 @@ func (s *Server) searchResults() []site.Run {
 			if t.Search == "" {
 				continue
 			}
-			isOfNight[t.Search] = true
-			isOfNight[t.OtherSearch] = true
+			for _, search := range t.SearchDirs() {
+				isOfNight[search] = true
+			}
 			digest := reports.Digest{Name: t.Name, Started: night.Started, Verdict: string(t.Outcome), Headline: t.Why}
 			if t.Outcome == reports.Foreseen || t.HasOpenFailure() {
 				digest.Verdict = string(reports.Invalid)

@@ -8,7 +8,6 @@ package serve
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"net"
@@ -168,9 +167,11 @@ func (s *Server) runs(w http.ResponseWriter) ([]site.Run, bool) {
 func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	if runs, ok := s.runs(w); ok {
 		nights, comparisons := s.pages("nightly", "index.html"), s.pages("comparison", "comparison.html")
+		searches := s.searches()
 		show(w, http.StatusOK, (&site.List{
-			Query: site.ParseQuery(r.URL.Query()), Runs: runs, Nights: nights, Comparisons: comparisons,
-			Power: s.pages("power", "index.html"), Searches: s.searches(),
+			Query: site.ParseQuery(r.URL.Query()), Runs: withoutTemporary(runs, searches), Nights: nights,
+			Comparisons: comparisons, Power: s.pages("power", "index.html"), ActiveNights: s.activeNights(nights),
+			Searches: lists.Filter(searches, isLasting),
 		}).Write)
 	}
 }
@@ -181,17 +182,6 @@ func (s *Server) pages(name, main string) []site.Directory {
 	return lists.Map(s.store.Pages(name, main, maxPages), func(page store.Page) site.Directory {
 		return site.Directory{Path: page.Path, Main: main, Made: page.Made}
 	})
-}
-
-// searches lists the latest searches with their verdicts.
-func (s *Server) searches() []site.Search {
-	var list []site.Search
-	for _, page := range s.pages(rundir.SearchesName, rundir.SearchPage) {
-		search := site.Search{Directory: page}
-		_ = json.Unmarshal(s.read(page.Path+"/"+rundir.SearchRecord), &search.Result) // the link works without it
-		list = append(list, search)
-	}
-	return list
 }
 
 func (s *Server) trends(w http.ResponseWriter, r *http.Request) {

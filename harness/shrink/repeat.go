@@ -32,7 +32,7 @@ func Minimize(ctx context.Context, c Case, fails func(ctx context.Context, c Cas
 
 // Repetitions returns how often a case must pass before it counts as not failing, with the wanted confidence. runs is
 // how often the smallest case so far ran until it failed.
-func Repetitions(runs int, confidence float64) int { return recurrence.Repetitions(runs, confidence) }
+func Repetitions(runs int, confidence float64) int { return minimize.Repetitions(runs, confidence) }
 
 // earlyRepetitions is how often a test is repeated only up to the time of its violation.
 const earlyRepetitions = 8

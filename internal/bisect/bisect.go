@@ -15,10 +15,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // DefaultBudget is the budget of [Options] that have none.
@@ -26,13 +28,15 @@ const DefaultBudget = 20 * time.Minute
 
 // Options say what to bisect.
 type Options struct {
-	// Run is the directory of a run with the verdict invalid.
+	// Run is the directory of a run with the verdict invalid, or of one whose cluster did not start.
 	Run harness.Directory
 	// Good is a revision that is believed not to have the bug. Bad is one that has it, and defaults to the commit that
 	// the run has recorded.
 	Good, Bad string
 	// Budget is the time for all builds and tests. The tests that are active at its end take a few seconds to stop.
 	Budget time.Duration
+	// BuildTime is how long the builds may take before they count towards the budget.
+	BuildTime time.Duration
 	// Out receives a line for each step. It may be nil.
 	Out io.Writer
 }
@@ -62,6 +66,33 @@ type Result struct {
 	Evidence string `json:"evidence"`
 	// Notes say what else has affected the answer, such as a commit that does not build.
 	Notes []string `json:"notes,omitempty"`
+	// BadFailures counts the variants that the bad commit has failed, and GoodPasses those that the good one has passed.
+	BadFailures int `json:"badFailures,omitempty"`
+	GoodPasses  int `json:"goodPasses,omitempty"`
+}
+
+// String returns the evidence and the notes as one sentence, after the guilty commit if there is one.
+func (r *Result) String() string {
+	text := strings.Join(append([]string{r.Evidence}, r.Notes...), "; ")
+	if r.Outcome == Found {
+		return r.Commits[0].String() + ": " + text
+	}
+	return text
+}
+
+// AddToReports writes the guilty commit, as [Result.String] describes it, into the reports of a run with its failure.
+// They are what a user attaches to a ticket.
+func AddToReports(run harness.Directory, origin string) error {
+	facts, err := rundir.LoadFacts(run)
+	if err != nil || facts.Origin == origin {
+		return err
+	}
+	facts.Origin = origin
+	if err := facts.Save(run); err != nil {
+		return err
+	}
+	_, _, err = harness.Redraw(run)
+	return err
 }
 
 // Commit is a commit of the system under test.
@@ -101,11 +132,14 @@ func Run(ctx context.Context, o Options) (result *Result, err error) {
 	defer func() { err = errors.Join(err, tree.remove()) }()
 	ctx, stopAgent := sharedagent.With(ctx)
 	defer stopAgent()
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Budget, errBudget)
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	budget := &budgetClock{end: time.Now().Add(o.Budget), buildTime: o.BuildTime}
+	budget.timer = time.AfterFunc(o.Budget, func() { cancel(errBudget) })
+	defer budget.timer.Stop()
 
 	fmt.Fprintf(o.Out, "bisecting %s in %s for at most %s: %s\n", commits, failed.repository, o.Budget, failed.Title())
-	result = bisectWith(ctx, newTester(failed, tree), commits, o)
+	result = bisectWith(ctx, newTester(failed, tree, budget), commits, o)
 	result.Notes = append(result.Notes, tree.notes...)
 	if commits.good != commits.named {
 		result.Notes = append(result.Notes, fmt.Sprintf("%s is no ancestor of the bad commit, so their merge base %s "+
@@ -120,6 +154,26 @@ func Run(ctx context.Context, o Options) (result *Result, err error) {
 
 // errBudget is the cause of a context whose budget is used up.
 var errBudget = errors.New("the budget has ended")
+
+// A budgetClock ends a bisection with its budget.
+type budgetClock struct {
+	timer *time.Timer
+	end   time.Time
+	// buildTime is what is left of [Options].BuildTime.
+	buildTime time.Duration
+}
+
+// pause stops the clock until resume is called, or until the time for builds is used up.
+func (c *budgetClock) pause() (resume func()) {
+	began := time.Now()
+	c.timer.Reset(time.Until(c.end) + c.buildTime)
+	return func() {
+		paused := min(time.Since(began), c.buildTime)
+		c.buildTime -= paused
+		c.end = c.end.Add(paused)
+		c.timer.Reset(time.Until(c.end))
+	}
+}
 
 // bisectWith searches with the system file of the run. If the good commit fails with that file but has another one, a
 // change of the file may be the cause, so a second search gives each commit its own.

@@ -39,7 +39,10 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	if err != nil {
 		return nil, refuse("%s is no complete run: %v", run, err)
 	}
-	if f.Judgement.Status != harness.StatusInvalid {
+	if f.Violation(nil) == nil && f.NodeDidNotStart() {
+		f.AccuseOfNoStart()
+		f.Judgement.Title = "The cluster does not start"
+	} else if f.Judgement.Status != harness.StatusInvalid {
 		return nil, refuse("the verdict of %s is %s, but only an invalid run can be bisected", run, f.Judgement.Verdict)
 	}
 	if f.Facts.Command != "" {

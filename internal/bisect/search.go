@@ -22,6 +22,8 @@ const (
 	// confirmFailures is the number of failures with which the first failing commit is measured. With more or fewer of
 	// them, that commit and its parent together need more variants.
 	confirmFailures = 7
+	// progressInterval is the time between two lines about a commit that is still being tested.
+	progressInterval = 30 * time.Second
 	// A parent that is cleared continues until it has passed [recurrence.MaxPasses] variants, or has had thoroughTime.
 	// That reveals a bug which the child has only made much more frequent.
 	thoroughTime = time.Minute
@@ -93,7 +95,10 @@ func (s *search) run(ctx context.Context) *Result {
 			break
 		}
 	}
-	return s.conclude(ctx)
+	result := s.conclude(ctx)
+	result.BadFailures = bad.Failed
+	result.GoodPasses = s.tallyOf(s.history.good).Passed
+	return result
 }
 
 // first returns the oldest commit that is known to have the bug.
@@ -122,7 +127,14 @@ func (s *search) test(ctx context.Context, commit string, isDone func() bool) {
 		return
 	}
 	isFutile := func() bool { return t.Inconclusive >= s.limits.inconclusive*(1+t.Decided()) }
-	err := s.runner(ctx, commit, t, func() bool { return isDone() || isFutile() })
+	reported := t.spent
+	err := s.runner(ctx, commit, t, func() bool {
+		if t.spent >= reported+progressInterval {
+			reported = t.spent
+			fmt.Fprintf(s.out, "%s: %s so far\n", s.history.commits[commit], t)
+		}
+		return isDone() || isFutile()
+	})
 	switch {
 	case t.hasBug():
 		if !slices.Contains(s.failing, commit) {

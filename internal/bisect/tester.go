@@ -38,6 +38,7 @@ type tester struct {
 	builder
 	// subject provides the seeds, so that no two variants of a bisection have the same.
 	subject *subject.Subject
+	budget  *budgetClock
 	// built is the commit in the work tree. It is empty if there is none that works.
 	built string
 	// choice has the system file that has worked for each commit.
@@ -46,8 +47,9 @@ type tester struct {
 	repeated []trial.Test
 }
 
-func newTester(f *failure, tree *workTree) *tester {
+func newTester(f *failure, tree *workTree, budget *budgetClock) *tester {
 	return &tester{
+		budget:  budget,
 		builder: builder{failure: f, tree: tree, toTree: move{f.checkout, tree.root}},
 		subject: &subject.Subject{
 			Plan: harness.Plan{Seed: harness.NewSeed()}, Shard: 1, Shards: 1, Timing: subject.TimingOf(f.Plan.Cluster),
@@ -111,7 +113,10 @@ func (t *tester) test(ctx context.Context, commit string, counts *tally, isDone 
 
 // testWith builds the commit in the work tree with a system file, and tests it.
 func (t *tester) testWith(ctx context.Context, choice fileChoice, counts *tally, isDone func() bool) error {
-	if err := t.build(ctx, choice); err != nil {
+	resume := t.budget.pause()
+	err := t.build(ctx, choice)
+	resume()
+	if err != nil {
 		return t.cannot("does not build", err)
 	}
 	return t.runVariants(ctx, counts, isDone)
@@ -217,6 +222,10 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 	now := time.Now()
 	b.counts.spent += now.Sub(b.counted)
 	b.counted = now
+	isOfStart := b.failure.Judgement.Kind == recurrence.NoStart
+	if err == nil && isOfStart && o.NodeDidNotStart() {
+		o.AccuseOfNoStart()
+	}
 	if err == nil && !o.Began() && o.Violation(nil) == nil {
 		err = errors.New(cmp.Or(o.Judgement.Headline, o.Title()))
 	}
@@ -225,6 +234,9 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 		return
 	}
 	answer, reason := o.AnswerTo(b.failure.Failure())
+	if isOfStart && o.Began() {
+		answer = recurrence.Passes
+	}
 	if !isCounted {
 		b.counts.hasFailedRepetition = b.counts.hasFailedRepetition || answer == recurrence.Fails
 		return

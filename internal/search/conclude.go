@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
@@ -60,12 +59,7 @@ func (c *conclusion) save() error {
 	if len(result.Failures) > 0 {
 		result.Latest = result.Failures[0].Run.Dir
 	}
-	for i, listed := range result.Coverage.Listed {
-		if !files.Exists(listed.Report) {
-			// The run was not kept, so the page must not link to it.
-			result.Coverage.Listed[i].Report = ""
-		}
-	}
+	unlinkMissing(result)
 	return publish.Exploration(c.subject.Plan.Runs, result)
 }
 

@@ -43,6 +43,8 @@ func (r *runner) confirm(ctx context.Context) error {
 		if outcome != tally.Passed {
 			r.ledger.tally.Obstruct(harness.StatusUnknown,
 				"The system did not answer in time, but the machine was overloaded, which may be the cause")
+			suspect.Doubt = "the machine was overloaded, which may be the cause"
+			r.ledger.keepUndecidedFailure(suspect)
 		}
 	}
 	return nil

@@ -29,6 +29,9 @@ type ledger struct {
 	line    *progress.Line
 	// collects is true if the search continues after a violation.
 	collects bool
+	// after has the failures that do not end the search, because its night already knows them. It may be nil.
+	after   *reports.Rotation
+	interim interim
 	// hasCalibration is false in a search of variants.
 	hasCalibration bool
 	// onProgress is [Options].Progress.
@@ -71,6 +74,8 @@ func newLedger(s *subject.Subject, o Options) *ledger {
 	return &ledger{
 		subject:        s,
 		collects:       o.Collect,
+		after:          o.After,
+		interim:        interim{receive: o.Interim},
 		hasCalibration: !o.Near,
 		onProgress:     o.Progress,
 		line:           &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
@@ -155,9 +160,11 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
 }
 
-// hasFoundEnough reports whether the search has a failure, and was not asked to collect more. It does not take the
+// hasFoundEnough reports whether the search has a new failure, and was not asked to collect more. It does not take the
 // lock.
-func (l *ledger) hasFoundEnough() bool { return !l.collects && len(l.result.Failures) > 0 }
+func (l *ledger) hasFoundEnough() bool {
+	return !l.collects && !lists.All(l.result.Failures, l.after.HasReported)
+}
 
 // reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set. It does not take the
 // lock.

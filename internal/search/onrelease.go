@@ -102,9 +102,9 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 	}
 	r.ledger.tally.Obstruct(harness.StatusUnknown, "A failure may be an open bug whose hook is lost: "+o.Title())
 	if err != nil {
-		r.ledger.note("%s: %s", o.Title(), reports.Lines(err.Error()))
+		o.Doubt = "it may be an open bug whose hook is lost: " + err.Error()
 	} else {
-		r.ledger.note("%s: %s", o.Title(), &answer)
+		o.Doubt = answer.String()
 	}
 }
 

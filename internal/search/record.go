@@ -19,11 +19,12 @@ import (
 // record adds a test to the result, and removes its directory unless it is the first of its kind. A test that was
 // interrupted before it had any result is not counted. The caller must not hold the lock.
 func (l *ledger) record(o *trial.Outcome) {
+	defer l.publishInterim()
 	violation := o.CountedViolation()
 	// In real time, the interruption itself can break a connection, so a loss is certain only in virtual time.
 	lostForCertain := o.Lost() && !l.subject.Timing.WallClock
 	test := o.Classify()
-	hasResult := violation != nil || o.Decided() || test.Obstacle.Status != harness.StatusValid
+	hasResult := violation != nil || o.Doubt != "" || o.Decided() || test.Obstacle.Status != harness.StatusValid
 	if o.Stuck && violation == nil && !o.HasKnown() {
 		l.reportStuck(o)
 		return
@@ -88,6 +89,9 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 		keepsRun = l.addPassed(o)
 	default:
 		keepsRun = l.addUndecided(o)
+	}
+	if o.Doubt != "" && l.keepUndecidedFailure(o) {
+		keepsRun = true
 	}
 	l.reportProgress()
 	if !keepsRun && !showsKnown && !showsWarning {
@@ -203,9 +207,26 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 			l.say("its report is %s", added.Report)
 		}
 	}
-	if !l.collects || len(l.result.Failures) >= maxCollectedFailures+len(l.subject.OnlyRules) {
+	if l.hasFoundEnough() || len(l.result.Failures) >= maxCollectedFailures+len(l.subject.OnlyRules) {
 		l.stop()
 	}
+	return true
+}
+
+// keepUndecidedFailure keeps a test whose violation neither counts nor is excused, so that a person or a night can try
+// it again. It reports whether the test is the first with that violation.
+func (l *ledger) keepUndecidedFailure(o *trial.Outcome) bool {
+	suspects := reports.Exploration{Failures: l.result.Suspects}
+	added := tally.CollectFailure(&suspects, tally.FailureOf(o.Judgement, o.Violation(nil)))
+	if added == nil || len(suspects.Failures) > maxKeptUndecided {
+		return false
+	}
+	l.keep(o)
+	describeFailure(added, o)
+	added.First = added.Report
+	added.Doubt = reports.Lines(o.Doubt)
+	l.result.Suspects = suspects.Failures
+	l.say("undecided: %s", added.Title)
 	return true
 }
 

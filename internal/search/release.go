@@ -48,6 +48,8 @@ const (
 	// minSuspiciousTime is the least time that a comparison gets while it is likely to show a new bug. Such a
 	// comparison may take as long as the search, but a short search would leave too few variants for a decision.
 	minSuspiciousTime = time.Minute
+	// nightShare divides the time of a night's search to give that limit instead, because a night keeps its budget.
+	nightShare = 5
 	// maxExcusedTests bounds the tests that are remembered for one entry, which may excuse most tests of a long search.
 	maxExcusedTests = 50
 )
@@ -126,7 +128,12 @@ func (r *releaseComparison) mayContinue(ctx context.Context) bool {
 
 // compareInTurns lets the comparisons take one step each, again and again, until none of them needs another.
 func (r *releaseComparison) compareInTurns(ctx context.Context, release string, began time.Time) error {
-	needsMore := func(c *entryComparison) bool { return c.needsMore(time.Since(began), r.ledger.result.Spent) }
+	searched := r.ledger.result.Spent
+	suspiciousLimit := max(searched, minSuspiciousTime)
+	if r.ledger.after != nil {
+		suspiciousLimit = searched / nightShare
+	}
+	needsMore := func(c *entryComparison) bool { return c.needsMore(time.Since(began), searched, suspiciousLimit) }
 	for slices.ContainsFunc(r.ledger.comparisons, needsMore) {
 		for _, c := range r.ledger.comparisons {
 			if !r.mayContinue(ctx) {
@@ -145,10 +152,10 @@ func (r *releaseComparison) compareInTurns(ctx context.Context, release string, 
 
 // needsMore reports whether a comparison should take another step. elapsed is the time that all comparisons have taken
 // so far, and searched is the time that the search took. The first step is taken however late it is.
-func (c *entryComparison) needsMore(elapsed, searched time.Duration) bool {
+func (c *entryComparison) needsMore(elapsed, searched, suspiciousLimit time.Duration) bool {
 	limit := searched / comparisonShare
 	if c.IsSuspicious() {
-		limit = max(searched, minSuspiciousTime)
+		limit = suspiciousLimit
 	}
 	hasTests := len(c.untried)+len(c.passedByRelease) > 0
 	hasTime := c.Repeated == 0 || elapsed < limit

@@ -32,6 +32,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/changes"
@@ -89,7 +90,8 @@ type Options struct {
 	Shard, Shards int
 
 	// After says what the earlier searches of a series have tried. This search then begins with what has waited longest,
-	// and its result has the rotation for the next one. It is nil for a search that is not part of a series.
+	// and its result has the rotation for the next one. Without Collect, it stops only at a failure that is not
+	// among those reported. After is nil for a search that is not part of a series.
 	After *reports.Rotation
 
 	// Out receives the progress. It may be nil.
@@ -98,6 +100,9 @@ type Options struct {
 	Terminal bool
 	// Progress gets the numbers of tests and of kinds of failure when they change, not concurrently. It may be nil.
 	Progress func(tests, failures int)
+
+	// Interim gets the result so far, every few seconds and after each new failure, not concurrently. It may be nil.
+	Interim func(*reports.Exploration)
 
 	// onlyRules has the rules that [Rules] has selected. It is nil in a search with drawn tests.
 	onlyRules []rules.Rule
@@ -144,6 +149,8 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer harness.Directory(s.ledger.result.Dir).Lock()()
+	s.ledger.publishInterim()
 	// Many short tests allocate much and keep little, so the garbage collector can run less often.
 	const gcPercent = 400
 	before := debug.SetGCPercent(gcPercent)
@@ -193,6 +200,8 @@ func (s *search) runTests(ctx context.Context) error {
 		}
 		source.NewSeedsOnly = s.options.NewSeedsOnly
 		source.BeginsUnchanged = s.options.After != nil && !s.options.NewSeedsOnly
+		// A night passes this symptom when it repeats a cluster that did not start.
+		source.TestsStart = s.options.After.HasReported(reports.Failure{Kind: recurrence.NoStart})
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
 		only := phase{continues: s.driver.isWanted, main: []turn{{source: source, isDue: always}}}
 		return s.driver.run(searching, budget, only)
@@ -391,14 +400,22 @@ func (s *search) beginResult(ctx context.Context) (err error) {
 	return nil
 }
 
-// HeadOf returns what is checked out where the plan has its working copy or its system file. It returns nothing for a
-// built-in system in a released version.
-func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
+// SourceOf returns the directory in which a plan has its working copy or its system file. It returns "" for a built-in
+// system in a released version.
+func SourceOf(plan *harness.Plan) string {
 	switch {
 	case workcopy.Is(plan.SystemVersion):
-		return workcopy.HeadOf(ctx, plan.SystemVersion)
+		return plan.SystemVersion
 	case plan.SystemFile != "":
-		return workcopy.HeadOf(ctx, filepath.Dir(plan.SystemFile))
+		return filepath.Dir(plan.SystemFile)
+	}
+	return ""
+}
+
+// HeadOf returns what is checked out in the directory of [SourceOf], or nothing if there is none.
+func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
+	if source := SourceOf(plan); source != "" {
+		return workcopy.HeadOf(ctx, source)
 	}
 	return workcopy.Head{}
 }

@@ -169,6 +169,8 @@ type Directory struct {
 type Search struct {
 	Directory
 	Result struct{ Name, Verdict, Headline string } // from its explore.json
+	// GoesOn is true while it is in progress.
+	GoesOn bool
 }
 
 // List is the page with all runs.
@@ -180,6 +182,8 @@ type List struct {
 	Comparisons []Directory
 	Power       []Directory // measurements with mutants
 	Searches    []Search
+	// ActiveNights has the nightly runs that are in progress.
+	ActiveNights []Search
 }
 
 const maxRows = 100

@@ -4,6 +4,7 @@
 package recurrence
 
 import (
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"slices"
 	"strings"
 
@@ -45,6 +46,26 @@ func (i Identity) MayShareBug(other Identity) bool {
 		return i.Mechanism == other.Mechanism
 	}
 	return i.Matches(other)
+}
+
+// NoStart is the kind of a failure in which the cluster does not start, or elects no leader.
+const NoStart = "no-start"
+
+// IsWorseThan reports whether a failure does more harm than another.
+func (i Identity) IsWorseThan(other Identity) bool { return i.rank() < other.rank() }
+
+// rank orders the kinds: lost data, other wrong answers, broken invariants, crashes, and outages.
+func (i Identity) rank() int {
+	isOutage := slices.Contains(append([]string{NoStart, "no-service", "no-recovery"}, demands.Checkers()...), i.Kind)
+	isOfProcess := slices.Contains(known.ProcessKinds(), i.Kind)
+	isAnswer := !isOutage && !isOfProcess && !i.needsHooks()
+	return slices.Index([]bool{strings.HasPrefix(i.Kind, "lost-"), isAnswer, i.needsHooks(), isOfProcess, true}, true)
+}
+
+// needsHooks reports whether the failure is about the inner state of the nodes, which clients and logs do not show.
+func (i Identity) needsHooks() bool {
+	kinds := strings.Fields("two-leaders one-vote-a-term state-machine-safety state-machines diverged-state fsyncs")
+	return strings.HasPrefix(i.Kind, "invariant-") || slices.Contains(kinds, i.Kind)
 }
 
 // Failure is a failure that is looked for, with the conditions of the test that has shown it.
@@ -119,10 +140,5 @@ func (f Failure) WhyHidden(lostChecks []string, entries []known.Count) string {
 
 func (f Failure) wasLost(check string) bool { return slices.Contains(f.LostChecks, check) }
 
-// NeedsHooks reports whether a symptom is about the inner state of the nodes, which clients and logs do not show.
-func (f Failure) NeedsHooks() bool {
-	kinds := strings.Fields("two-leaders one-vote-a-term state-machine-safety state-machines diverged-state fsyncs")
-	return slices.ContainsFunc(f.Symptoms, func(s Identity) bool {
-		return strings.HasPrefix(s.Kind, "invariant-") || slices.Contains(kinds, s.Kind)
-	})
-}
+// NeedsHooks reports whether a symptom may show only through the hooks in a Raft library.
+func (f Failure) NeedsHooks() bool { return slices.ContainsFunc(f.Symptoms, Identity.needsHooks) }

@@ -77,6 +77,8 @@ type Facts struct {
 	Conditions []Condition `json:"conditions,omitempty"`
 	// Shared has what the tests of a search that failed like this one have in common, the most telling event first.
 	Shared []evidence.SharedEvent `json:"shared,omitempty"`
+	// Origin names the commit that has introduced the failure, with the evidence of its bisection.
+	Origin string `json:"origin,omitempty"`
 	// Changed describes the changed lines of a working copy that the evidence of the failure names.
 	Changed []string `json:"changed,omitempty"`
 	// Promises are what the run has demanded of its system. Runs of earlier releases do not have them.

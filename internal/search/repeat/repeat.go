@@ -74,5 +74,5 @@ func Passes(search *reports.Exploration, f recurrence.Failure) (passes int, doub
 	if search.Failed > 0 {
 		doubt = "the harness failed in " + reports.Plural(search.Failed, "variant")
 	}
-	return max(passes, 0), cmp.Or(f.WhyHidden(search.LostChecks, search.Known), doubt, counted.Obstacle())
+	return max(passes, 0), cmp.Or(f.WhyHidden(search.LostChecks, search.Known), doubt, search.Obstacle.Reason)
 }

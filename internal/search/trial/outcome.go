@@ -38,6 +38,8 @@ type Outcome struct {
 	// Ignored is true if the violation of the test does not count, because the caller of the search has rejected it, or
 	// because it may be a known finding that the test could not recognize. See [Outcome.UnrecognizedEntries].
 	Ignored bool
+	// Doubt says why it is undecided whether the violation counts. It is empty if that is decided.
+	Doubt string
 	// Origin is a sentence for the user that says whether the release has the violation too. It is empty if the search
 	// has not compared them yet, and becomes the field Release of [reports.Failure].
 	Origin string

@@ -2,6 +2,7 @@ package trial
 
 import (
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -40,7 +41,7 @@ func (o *Outcome) NodeDidNotStart() bool {
 // failure of the judgement.
 func (o *Outcome) AccuseOfNoStart() {
 	j := o.Judgement
-	j.Kind = "no-start"
+	j.Kind = recurrence.NoStart
 	j.Title = "The system does not start with " + ValuesOf(&o.Plan)
 	j.Headline = j.Title + ", which it claims to support: " + j.Failures[0].Text
 	j.Results = append(j.Results, checkers.Result{

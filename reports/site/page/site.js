@@ -32,8 +32,8 @@
     };
     search.addEventListener("input", (event) => soon(event.target.type === "search" ? 200 : 0));
     search.addEventListener("submit", (event) => { event.preventDefault(); soon(0); });
-    // Update runs in progress.
-    setInterval(() => { if (!document.hidden && document.querySelector("tr.on")) show(location.href, true); }, 5000);
+    // Update runs, searches and nights in progress.
+    setInterval(() => { if (!document.hidden && document.querySelector("#found .on")) show(location.href, true); }, 5000);
   }
 
   // Exactly two runs can be compared.

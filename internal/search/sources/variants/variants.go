@@ -21,6 +21,8 @@ type Source struct {
 	NewSeedsOnly bool
 	// BeginsUnchanged makes the test of the plan itself the first variant.
 	BeginsUnchanged bool
+	// TestsStart makes a cluster that does not start a violation.
+	TestsStart bool
 
 	subject  *subject.Subject
 	original trial.Test
@@ -44,13 +46,16 @@ func New(s *subject.Subject) (*Source, error) {
 // Next returns the next variant.
 func (s *Source) Next() (*trial.Test, error) {
 	s.begun++
-	if s.BeginsUnchanged && s.begun == 1 {
-		return &trial.Test{Plan: s.original.Plan, Faults: s.original.Faults, OutlastsBudget: true}, nil
-	}
 	keepsSeed := !s.NewSeedsOnly && s.begun%SimilarOneIn == 0
 	next := Of(s.subject, s.original, keepsSeed)
 	// The first simulation may finish after the budget, because an interrupted one has no result and a search needs one.
 	next.OutlastsBudget = s.begun == 1 && !s.subject.Timing.WallClock
+	if s.BeginsUnchanged && s.begun == 1 {
+		next = trial.Test{Plan: s.original.Plan, Faults: s.original.Faults, OutlastsBudget: true}
+	}
+	if s.TestsStart {
+		next.Role = trial.StartTest
+	}
 	return &next, nil
 }
 

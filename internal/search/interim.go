@@ -1,0 +1,95 @@
+package search
+
+import (
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// This file publishes the result of a search while it runs, so that it can be watched, and survives a kill.
+
+// interimInterval is the least time between two interim results, unless the second has a new failure.
+const interimInterval = 5 * time.Second
+
+// interim has the state of the publications. Its lock keeps them in order, and is taken before that of the ledger.
+type interim struct {
+	// receive is [Options].Interim.
+	receive func(*reports.Exploration)
+
+	mu sync.Mutex
+	// written is the time of the last result, and violations the number of its failures and suspects.
+	written    time.Time
+	violations int
+}
+
+// publishInterim writes the files of the search as they would be if it ended now. The caller must not hold the lock.
+func (l *ledger) publishInterim() {
+	l.interim.mu.Lock()
+	defer l.interim.mu.Unlock()
+	result := l.interimResult()
+	if result == nil {
+		return
+	}
+	// The final result reports an error, if that persists.
+	_ = publish.Exploration(l.subject.Plan.Runs, result)
+	if l.interim.receive != nil {
+		l.interim.receive(result)
+	}
+}
+
+// interimResult returns a result that shares nothing mutable with the ledger, or nil if none is due. It takes the lock.
+func (l *ledger) interimResult() *reports.Exploration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	violations := len(l.result.Failures) + len(l.result.Suspects)
+	if l.result.Dir == "" || violations == l.interim.violations && time.Since(l.interim.written) < interimInterval {
+		return nil
+	}
+	l.interim.written = time.Now()
+	l.interim.violations = violations
+	draft := l.result
+	draft.Notes = slices.Clone(draft.Notes)
+	draft.FirstWarnings = slices.Clone(draft.FirstWarnings)
+	draft.Coverage = l.coverage.Coverage
+	draft.Spent = time.Since(l.subject.Started)
+	counted := l.tally
+	counted.Obstruct(harness.StatusUnknown, "The search has not ended")
+	counted.Conclude(&draft)
+	result := new(reports.Exploration)
+	if data, err := json.Marshal(draft); err != nil || json.Unmarshal(data, result) != nil {
+		return nil
+	}
+	result.InProgress = true
+	if len(result.Failures) == 0 {
+		result.Headline = "No violation in " + reports.Plural(result.Tests, "test")
+	}
+	result.Headline += " so far, after " + inSeconds(result.Spent)
+	if l.subject.OnlyRules == nil && l.subject.Tests == 0 {
+		result.Headline += " of " + inSeconds(l.subject.Budget)
+	}
+	for i := range result.Failures {
+		result.Failures[i].Run = l.result.Failures[i].Run
+	}
+	unlinkMissing(result)
+	return result
+}
+
+// unlinkMissing removes the links to the reports of runs that were not kept.
+func unlinkMissing(result *reports.Exploration) {
+	for i, listed := range result.Coverage.Listed {
+		if !files.Exists(listed.Report) {
+			result.Coverage.Listed[i].Report = ""
+		}
+	}
+	for i, undecided := range result.Undecided {
+		if !files.Exists(undecided.Report) {
+			result.Undecided[i].Report = ""
+		}
+	}
+}
