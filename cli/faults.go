@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -60,9 +61,12 @@ a cluster supports.`,
 	return cmd
 }
 
+// onlyScheduled begins the line with the names that --nemesis refuses, because no random schedule has them.
+const onlyScheduled = "Only with --schedule: "
+
 // faultList returns the names of all faults by group, and of the scenarios.
 func faultList() string {
-	var groups, simulated []string
+	var groups, simulated, scheduled []string
 	members := make(map[string][]string)
 	for _, fault := range schedule.Faults() {
 		about := fault.About()
@@ -74,11 +78,20 @@ func faultList() string {
 		if virtual.Simulates(fault, about.WithDefaults(nil)) {
 			simulated = append(simulated, about.Name)
 		}
+		if len(about.Cards) == 0 {
+			scheduled = append(scheduled, about.Name)
+		}
+	}
+	for _, group := range groups {
+		isDrawn := func(name string) bool { return !slices.Contains(scheduled, name) }
+		if !slices.ContainsFunc(members[group], isDrawn) {
+			scheduled = lists.Union(scheduled, []string{group})
+		}
 	}
 	text := twoColumns("GROUP", "FAULTS", groups, func(group string) string { return strings.Join(members[group], ", ") })
 	return text + "\nScenarios: " + strings.Join(schedule.ScenarioNames(), ", ") + "\n\nIn virtual time: " +
-		strings.Join(simulated, ", ") +
-		"\n\n--nemesis accepts each of these names, and checker faults NAME says what it does and where it works.\n"
+		strings.Join(simulated, ", ") + "\n\n" + onlyScheduled + strings.Join(scheduled, ", ") +
+		"\n\n--nemesis accepts each of the other names. checker faults NAME says what it does and where it works.\n"
 }
 
 // writeFault describes one fault.
