@@ -35,8 +35,8 @@ var (
 	colours     = lazy.Compile("\x1b\\[[0-9;]*m")
 	lead        = lazy.Compile(`^.{0,44}  `) // all before the last column
 	sentenceEnd = lazy.Compile(`\. |\S\n`)
-	// copyable matches a line with a command, a path, or YAML for the system file.
-	copyable = lazy.Compile(`^  ((rerun|real|debug|report|page|repeat|exits):? |- \{)`)
+	// copyable matches a line with a command, a path, or YAML for the system file, which may be a comment.
+	copyable = lazy.Compile(`^(  ((rerun|real|debug|report|page|repeat|exits):? |- \{)|# )`)
 )
 
 func isVerbatim(line string) bool {

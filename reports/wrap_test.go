@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
 func TestLinesAreWrappedBelowTheirLastColumn(t *testing.T) {
@@ -25,6 +27,15 @@ func TestLinesAreWrappedBelowTheirLastColumn(t *testing.T) {
 	}
 	if strings.Contains(Wrap(strings.Repeat("word ", 100), 20), "\n\n") {
 		t.Error("an empty line")
+	}
+}
+
+func TestAProposalForKnownStaysYAMLAtAnyWidth(t *testing.T) {
+	proposal := known.List{{Kind: "stale-read"}, {Kind: "crash", Match: "a table of many words"}}.Proposal("known:", nil)
+	for _, width := range []int{20, 80, math.MaxInt} {
+		if got := Wrap(proposal, width); got != proposal || !strings.Contains(got, "\n# ") {
+			t.Errorf("at %d columns it becomes:\n%s", width, got)
+		}
 	}
 }
 
