@@ -100,6 +100,7 @@ const (
 	NeedServeLimit   = check.NeedServeLimit
 	NeedMoreClients  = check.NeedMoreClients
 	NeedLongerFaults = check.NeedLongerFaults
+	NeedStalledDisk  = check.NeedStalledDisk
 	NeedMoreWrites   = check.NeedMoreWrites
 	NeedErrors       = check.NeedErrors
 	NeedIndexes      = check.NeedIndexes

@@ -135,8 +135,7 @@ func (c *conclusion) missingPromises() string {
 	dns, _ := schedule.Named(faultspec.DNS)
 	hasNames := c.subject.Support(dns, nil).Lack != faultspec.SystemLacks
 	missing := lists.Filter(traits.Survivable, func(value string) bool {
-		needsData := value == traits.EarlyCrash || value == traits.EmptyNode
-		lacksData := needsData && !c.subject.Described.Durable
+		lacksData := traits.NeedsData(value) && !c.subject.Described.Durable
 		lacksNames := value == traits.UnresolvedNames && !hasNames
 		return !lacksData && !lacksNames && !slices.Contains(c.subject.System.Survives, value)
 	})

@@ -116,7 +116,7 @@ func (s *Spec) checkSurvives() error {
 			return fmt.Errorf("survives: %q: want one of %s", value, strings.Join(traits.Survivable, ", "))
 		case value == traits.UnresolvedNames && !s.PeersByName:
 			return fmt.Errorf("survives: %s needs peers-by-name", value)
-		case (value == traits.EarlyCrash || value == traits.EmptyNode) && s.Data == "":
+		case traits.NeedsData(value) && s.Data == "":
 			return fmt.Errorf("survives: %s needs data", value)
 		}
 	}

@@ -18,6 +18,7 @@ const (
 	NeedServeLimit   Need = "serve-limit"
 	NeedMoreClients  Need = "more-clients"
 	NeedLongerFaults Need = "longer-faults"
+	NeedStalledDisk  Need = "stalled-disk"
 	NeedMoreWrites   Need = "more-writes"
 	NeedErrors       Need = "expected-errors"
 	NeedIndexes      Need = "indexes"
@@ -36,6 +37,7 @@ var needAdvice = map[Need]string{
 	NeedServeLimit:   "a time limit (--serve-within)",
 	NeedMoreClients:  "a client for each node (--concurrency)",
 	NeedLongerFaults: "faults or pauses between them that last longer than --serve-within",
+	NeedStalledDisk:  "the promise to replace a leader whose disk hangs (`survives: [stalled-disk]` in a system file)",
 	NeedMoreWrites:   "more writes (--rate, --time-limit)",
 	NeedErrors:       "the errors that the system documents (`expected-errors` in a system file)",
 	NeedIndexes:      "the last index and the commit index of each node (`last` and `commit` in `status`)",

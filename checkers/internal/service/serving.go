@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/judging"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 // QuorumServes checks that the cluster serves while faults last: wherever they leave a connected quorum of running
@@ -71,7 +72,16 @@ func (s *QuorumServes) check(run *check.Run, copies int, sparse bool) check.Resu
 		silence := &evidence.Silent[i]
 		silence.Situation = check.SituationOf(run, silence.From, silence.To)
 	}
-	return check.JudgeServing(evidence, len(run.Nodes))
+	result := check.JudgeServing(evidence, len(run.Nodes))
+	if !result.Skipped() || run.Traits.Promises(traits.StalledDisk) {
+		return result
+	}
+	// A stalled disk is the reason for the skip if the promise would have let a fault last long enough.
+	sent.Traits.Survives = append(slices.Clone(run.Traits.Survives), traits.StalledDisk)
+	if evidence.Longest <= s.Bound && s.watch(&sent, copies, new(quorumWatch)).Longest > s.Bound {
+		return check.Skipped(check.NeedStalledDisk, "Raft does not demand service while a disk is stalled", evidence)
+	}
+	return result
 }
 
 // watch passes the history to a new watch, and returns its evidence.

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/checktest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 func judged(o *checktest.Outage, t *testing.T, checker *QuorumServes) (check.Result, *check.ServingEvidence) {
@@ -99,6 +100,34 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 		if c.quorum && (len(e.Silent) != 1 || len(e.Silent[0].Operations) != maxSilentOperations ||
 			e.Silent[0].Operations[0].Call < 13*time.Second || e.Silent[0].To < 29*time.Second) {
 			t.Errorf("%s: %+v", name, e.Silent)
+		}
+	}
+}
+
+func TestTheOthersMustServeBesideAStalledDiskOnlyIfThatIsPromised(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind     string
+		survives []string
+		serving  []string
+		verdict  check.Verdict
+		needs    check.Need
+	}{
+		"the promise is broken": {"stall", []string{traits.StalledDisk}, nil, check.Invalid, ""},
+		"the promise is kept":   {"stall", []string{traits.StalledDisk}, []string{"n1"}, check.Valid, ""},
+		"nothing is promised":   {"stall", nil, nil, check.Valid, check.NeedStalledDisk},
+		"the disk is only slow": {"slow", []string{traits.StalledDisk}, nil, check.Valid, check.NeedLongerFaults},
+	} {
+		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
+		o.Clients(0, 2, o.Nodes...)
+		o.Injects(2, 1, "disk", "", "n3")
+		o.Events[len(o.Events)-1].Fault.Params = map[string]string{"kind": c.kind}
+		o.Clients(3, 30, c.serving...)
+		slices.SortStableFunc(o.Events, func(a, b histories.Event) int { return int(a.Time - b.Time) })
+		run := &check.Run{Nodes: o.Nodes, History: o.Events, Faults: checktest.Effects}
+		run.Traits.Survives = c.survives
+		result := (&QuorumServes{Bound: 10 * time.Second}).Check(t.Context(), run)
+		if result.Verdict != c.verdict || result.Needs != c.needs {
+			t.Errorf("%s: %s, and needs %q: %s", name, result.Verdict, result.Needs, result.Summary)
 		}
 	}
 }

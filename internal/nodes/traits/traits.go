@@ -38,10 +38,16 @@ const (
 	EarlyCrash      = "early-crash"
 	UnresolvedNames = "unresolved-names"
 	EmptyNode       = "empty-node"
+	StalledDisk     = "stalled-disk"
 )
 
 // Survivable lists all valid values of [Declared].Survives.
-var Survivable = []string{LateNode, EarlyPartition, EarlyCrash, UnresolvedNames, EmptyNode}
+var Survivable = []string{LateNode, EarlyPartition, EarlyCrash, UnresolvedNames, EmptyNode, StalledDisk}
+
+// NeedsData reports whether a value of [Declared].Survives concerns the data directory of a node.
+func NeedsData(value string) bool {
+	return value == EarlyCrash || value == EmptyNode || value == StalledDisk
+}
 
 // Promises reports whether the system promises to survive the situation that value names.
 func (d Declared) Promises(value string) bool { return slices.Contains(d.Survives, value) }

@@ -177,6 +177,7 @@ func (t *trial) addCaveats(j *rundir.Judgement) {
 			j.Caveats = append(j.Caveats, e.Error)
 		}
 	}
+	j.Notes = append(j.Notes, t.stalledLeaderNotes()...)
 	if learners := histories.InitialLearners(t.events); len(learners) > 0 {
 		caveat := "the tests began although not every node had become a voter, so faults may have stopped the quorum " +
 			"more often than planned; learners: " + lists.And(learners)

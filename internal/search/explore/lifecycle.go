@@ -31,6 +31,7 @@ var lifecycleKinds = []lifecycleKind{
 	{traits.UnresolvedNames, faultspec.DNS, lifecycle.startWithoutNames},
 	{traits.EarlyCrash, "kill-at", lifecycle.crashAtFirstWrites},
 	{traits.LateNode, faultspec.LateStart, lifecycle.lateNodes},
+	{traits.StalledDisk, "disk", lifecycle.stalledLeader},
 	{traits.EmptyNode, "amnesia", lifecycle.isolatedEmptyNode},
 	{traits.UnresolvedNames, faultspec.DNS, lifecycle.restartWithoutNames},
 	{traits.EarlyCrash, "kill", lifecycle.earlyKill},
@@ -65,6 +66,8 @@ type lifecycle struct {
 	election time.Duration
 	// wait is how long the node stays cut off or absent.
 	wait time.Duration
+	// serveWithin is the time in which a quorum must serve.
+	serveWithin time.Duration
 }
 
 // promisedKinds returns the kinds of test that the system promises to survive, and whose faults the cluster has.
@@ -84,10 +87,11 @@ func (s *System) LifecycleKinds() int { return len(s.promisedKinds()) }
 func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Schedule, timeLimit time.Duration) {
 	kinds := s.promisedKinds()
 	l := lifecycle{
-		dice:       newDice(seed, lifecycleStream),
-		repetition: turn / len(kinds),
-		nodes:      NodeNames(nodes),
-		election:   s.ElectionOf(seed).Round(time.Millisecond),
+		dice:        newDice(seed, lifecycleStream),
+		repetition:  turn / len(kinds),
+		nodes:       NodeNames(nodes),
+		election:    s.ElectionOf(seed).Round(time.Millisecond),
+		serveWithin: s.ServeWithin,
 	}
 	l.node = l.nodes[l.repetition%nodes]
 	l.wait = max(fixedWait, minFixedWaitElections*l.election)
@@ -205,4 +209,18 @@ func (l lifecycle) isolatedEmptyNode() []schedule.Step {
 	isolation := l.isolation(l.election)
 	isolation.Duration += l.election
 	return []schedule.Step{isolation, {At: 2 * l.election, Duration: l.wait, Fault: "amnesia", Target: l.node}}
+}
+
+// stalledLeader blocks the disk of the leader for longer than the others may take to replace it. Even repetitions block
+// only its fsyncs, and odd ones its writes.
+func (l lifecycle) stalledLeader() []schedule.Step {
+	// The margin lets requests begin and fail after the limit, which is the evidence of an outage.
+	const margin = 5 * time.Second
+	params := schedule.Params{"kind": faultspec.EffectStall, "on": faultspec.OnFsync}
+	if l.repetition%2 == 1 {
+		params["on"] = faultspec.OnWrite
+	}
+	return []schedule.Step{{
+		At: l.election, Duration: l.serveWithin + margin, Fault: "disk", Target: schedule.Leader, Params: params,
+	}}
 }
