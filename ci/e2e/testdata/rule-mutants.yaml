@@ -97,6 +97,28 @@ mutants:
     - ['self.match[peer] = answer["last"]', 'self.match[peer] = answer["last"]; self.lease = time.time() + 0.2']
     - ["return await self.propose(", 'return execute(self.keys, 0, [method, path, "", ""]) if method == "GET" and self.applied == self.log.last() and time.time() < self.lease else await self.propose(']
     - ["elif len(self.support) < self.quorum:", "elif False:"]
+- name: lease-forgotten-at-restart
+  rules: [lease-survives-restart]
+  edits:
+    - ["import random", "import random, time"]
+    - ["ELECTION = 10, 20", "ELECTION = 40, 60"]
+    - ["        self.news = ", "        self.lease = self.heard = 0\n        self.news = "]
+    - ['self.follow(message["leader"])', 'self.follow(message["leader"]); self.heard = time.monotonic()']
+    - ['message = {"from": self.name, "term": self.log.term}', 'message, sent = {"from": self.name, "term": self.log.term}, time.monotonic()']
+    - ["self.on_answer(peer, answer)", 'self.on_answer(peer, answer); self.lease = sent + 1.4 if answer.get("fits") else self.lease']
+    - ["return await self.propose(", 'return execute(self.keys, 0, [method, path, "", ""]) if method == "GET" and self.applied == self.log.last() and time.monotonic() < self.lease else await self.propose(']
+    - - '            self.observe(message["term"])'
+      - |2-
+                    if "entries" not in message and (self.role == "leader" or time.monotonic() - self.heard < 1.5):
+                        return
+                    self.observe(message["term"])
+- name: lease-from-answer
+  rules: [lease-counts-from-request]
+  edits:
+    - ["import random", "import random, time"]
+    - ["PATIENCE = 0.5", "PATIENCE = 20"]
+    - ['self.match[peer] = answer["last"]', 'self.match[peer] = answer["last"]; self.lease = time.monotonic() + 0.3']
+    - ["return await self.propose(", 'return execute(self.keys, 0, [method, path, "", ""]) if method == "GET" and self.applied == self.log.last() and time.monotonic() < self.lease else await self.propose(']
 - name: last-entry-not-restored
   rules: [log-survives-restart]
   edits: [["self.file.truncate(whole)", "self.file.truncate(whole); del self.entries[max(1, self.last()):]"]]
@@ -151,6 +173,13 @@ mutants:
                 asyncio.get_running_loop().call_later(0.05, os._exit, 0)
             asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop)
             await listen(options.peer, node.serve_peer)
+- name: slow-write-appended-again
+  rules: [request-applied-once]
+  edits:
+    - - "        return await answer\n"
+      - |2
+                await asyncio.wait([answer], timeout=0.2)
+                return await (answer if answer.done() or self.role != "leader" else self.propose(command))
 - name: forwards-again-after-three-seconds
   rules: [request-applied-once]
   edits:
@@ -196,6 +225,7 @@ mutants:
 - {name: rules/removed-node-reads-locally, rules: [removed-leader-retires]}
 - {name: rules/learner-completes-quorum, rules: [learner-does-not-count]}
 - {name: rules/transferee-wins-without-log, rules: [transfer-loses-nothing]}
+- {name: read-by-loose-lease, rules: [transfer-ends-lease]}
 - {name: unseen/transfer-never-given-up, rules: [failed-transfer-ends]}
 - {name: rules/changes-overlap, rules: [one-change-at-a-time, new-leader-commits-first]}
 - {name: further/write-without-session-repeated, rules: [request-applied-once]}

@@ -149,6 +149,19 @@ func (s *Links) DelayLinks(node string, share float64) *Fault {
 	return f
 }
 
+// DelayTo delays the messages to a node by the time of some elections. Its own messages are not delayed, so a leader's
+// followers still get its heartbeats in time.
+func (s *Links) DelayTo(node string, elections float64) *Fault {
+	by := max(s.core.timeOf(elections).Round(time.Millisecond), time.Millisecond)
+	pairs := schedule.Between(s.nodes.membersOf(s.nodes.Others(node)...), s.nodes.membersOf(node))
+	kind := Delay.With("by", by).With("pairs", pairList(pairs))
+	kind.ends = "" // The usual sentence would name all nodes.
+	f := s.faults.Inject(kind, s.core.cluster.Nodes...)
+	f.ending = "the messages to " + node + " are no longer delayed"
+	s.core.tell("the messages to %s take %s longer", node, by)
+	return f
+}
+
 // Throttle limits the rate of the links to a node, so that a snapshot of 4 KiB takes half an election. Where an
 // election takes more than two seconds, the rate stays at 4 KiB per second.
 func (s *Links) Throttle(node string) *Fault {

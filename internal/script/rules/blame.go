@@ -53,10 +53,13 @@ var rulesAgainst = map[evidence.Mechanism][]string{
 	evidence.LostAtRestart:     {"log-survives-restart", "repair-survives-restart"},
 	evidence.InstalledSnapshot: {"snapshot-is-complete", "snapshot-replaces-log"},
 	evidence.NotApplied:        {"log-is-repaired", "commit-only-matching"},
-	evidence.UnconfirmedRead:   {"deposed-leader-read", "paused-leader-read", "follower-read"},
-	evidence.ClockLease:        {"lease-ignores-wall-clock"},
-	evidence.EarlyRead:         {"new-leader-read", "follower-read", "restarted-node-read"},
-	evidence.DeniedWrite:       {"open-request-not-denied", "replaced-write-not-denied", "failed-sync"},
+	evidence.UnconfirmedRead: {
+		"deposed-leader-read", "paused-leader-read", "follower-read", "lease-survives-restart",
+		"lease-counts-from-request", "transfer-ends-lease",
+	},
+	evidence.ClockLease:  {"lease-ignores-wall-clock"},
+	evidence.EarlyRead:   {"new-leader-read", "follower-read", "restarted-node-read"},
+	evidence.DeniedWrite: {"open-request-not-denied", "replaced-write-not-denied", "failed-sync"},
 	evidence.RepeatedWrite: {
 		"request-applied-once", "repeat-at-new-leader", "repeat-after-restart", "repeat-after-snapshot",
 	},

@@ -16,6 +16,8 @@ type Sequel struct {
 	Promise string
 	// script plays one attempt of the round.
 	script func(*moves.Player)
+	// rounds is how many rounds the script has. The default is one.
+	rounds int
 }
 
 // allOptions returns the options of the rule's cell if it has one, and those of its sequels otherwise.
@@ -44,7 +46,9 @@ func (r Rule) With(options []string) Rule {
 	rounds := slices.Repeat([]func(*moves.Player){r.Script}, r.roundCount())
 	for _, sequel := range r.Sequels {
 		if slices.Contains(options, sequel.Name) {
-			rounds = append(rounds, sequel.script)
+			for range max(sequel.rounds, 1) {
+				rounds = append(rounds, sequel.script)
+			}
 		}
 	}
 	r.Rounds = len(rounds)

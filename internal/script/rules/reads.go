@@ -53,16 +53,6 @@ var reads = []Rule{
 		Situation: "All nodes have crashed after a write, and get reads from their restart on",
 		faults:    []moves.Kind{moves.Delay, moves.Kill},
 	},
-	{
-		Name:      "lease-ignores-wall-clock",
-		Section:   "dissertation 6.4.1",
-		Script:    leaseIgnoresWallClock,
-		Reads:     true,
-		Early:     true,
-		Statement: "A read lease does not depend on the wall clock",
-		Situation: "A's clock is set back just after it is cut off, and its successor commits a write",
-		faults:    []moves.Kind{moves.ClockBack},
-	},
 }
 
 // staleAnswerWait is how long a script leaves a deposed leader isolated after a read, so that the leader has time to
@@ -171,20 +161,4 @@ func restartedNodeRead(s *moves.Player) {
 	s.Clients.Write(a, 1)
 	restartAll(s, moves.Kill, a, b, c)
 	s.Clients.AskUntilAnswered(a, b, c)
-}
-
-// leaseIgnoresWallClock tests that a read lease does not depend on the wall clock. A's clock is set back by a minute
-// after the last renewal of its lease, so a lease that is measured by that clock lasts a minute longer.
-func leaseIgnoresWallClock(s *moves.Player) {
-	// The clock must change while the lease is still valid, so within this fraction of an election after the cut.
-	const clockChangeLimit = 0.2
-
-	a, b, c := beginWithThree(s)
-	s.Clients.Ask(a)
-	s.Links.Connect(b, c)
-	inTime := s.Links.FollowedCut(s.Faults.Inject(moves.ClockBack, a), clockChangeLimit)
-	s.Leaders.Serve(b, c)
-	s.Confirm(inTime, s.Clients.Acknowledged())
-	s.Clients.Ask(a)
-	s.Wait(staleAnswerWait)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
 // requests has the rules by which a request takes effect once, although a node or its client sends it again.
@@ -16,6 +17,10 @@ var requests = []Rule{
 		Statement: "A request takes effect once",
 		Situation: "An update has taken effect, but the node that got it from its client does not learn that",
 		faults:    []moves.Kind{moves.Delay},
+		Sequels: []Sequel{
+			{Option: stages.Option{Name: "lost-leadership", Fault: moves.Delay}, script: forwardToDeposedLeader, rounds: 4},
+			{Option: stages.Option{Name: "slow-commit", Fault: moves.Delay}, script: commitSlowly},
+		},
 	},
 	{
 		Name:           "repeat-at-new-leader",
@@ -71,8 +76,7 @@ func requestAppliedOnce(s *moves.Player) {
 	case s.Round == leaderIsDeposed:
 		deposeWithUpdates(s)
 	case s.Clients.FollowersRefuse():
-		s.Begin()
-		s.Confirm(moves.Seen("followers refuse writes, so they forward none"))
+		confirmNoForwarding(s)
 	default:
 		loseForwardedAnswers(s)
 	}
@@ -95,14 +99,22 @@ func deposeWithUpdates(s *moves.Player) {
 	readAfterAnswers(s, a, b, c)
 }
 
+// batchesBeforeCut are sent half a link delay apart. They cover the handshake of a connection and a round trip.
+const batchesBeforeCut = 8
+
+// offerSeries sends prepared updates to a follower over delayed links, so that the next cut finds some of them at each
+// stage of their way. Updates that are sent after a cut would not do, because a cut in one direction may keep the
+// follower from opening a connection to the leader.
+func offerSeries(s *moves.Player, follower string) {
+	for range batchesBeforeCut {
+		s.Updates.Offer(follower)
+		s.Wait(s.Delays(0.5))
+	}
+}
+
 // loseForwardedAnswers lets A and B commit updates that C has forwarded, and keeps A's answers from C.
-//
-// A cut in one direction may keep C from opening a connection to A. So the script does not only send updates after the
-// cut, but also a series of them before it, over delayed links. Some of those have their answers on the way at the cut.
 func loseForwardedAnswers(s *moves.Player) {
 	const (
-		// batchesBeforeCut are sent half a link delay apart. They cover the handshake of a connection and a round trip.
-		batchesBeforeCut = 8
 		// commitDelays lets the last batch open a connection, reach A and be committed, in link delays.
 		commitDelays = 2
 		// timeoutWait lets a forwarded request time out, in elections.
@@ -112,10 +124,7 @@ func loseForwardedAnswers(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Updates.Prepare(a, batchesBeforeCut+1)
 	delay := s.Links.DelayLinks(c, 1)
-	for range batchesBeforeCut {
-		s.Updates.Offer(c)
-		s.Wait(s.Delays(0.5))
-	}
+	offerSeries(s, c)
 	kind := moves.Partition
 	if s.Round < answerIsLate && s.Links.ResetsConnections() {
 		kind = moves.Reset
@@ -136,6 +145,62 @@ func loseForwardedAnswers(s *moves.Player) {
 		s.Updates.AwaitAnswers(resubmitWait)
 	case s.Round >= answerIsLate:
 		s.Updates.AwaitTimeouts(timeoutWait, answerDelays[s.Round-answerIsLate])
+	}
+	readAfterAnswers(s, a, b, c)
+}
+
+// forwardToDeposedLeader lets A's successor commit updates that C has forwarded to A. A then tells C that it has lost
+// the leadership, which does not mean that the updates have failed. In every second round that answer arrives as soon
+// as A steps down by itself, and in the others only when C knows the successor. Each kind is played twice, because C
+// may give up before a slow election ends.
+func forwardToDeposedLeader(s *moves.Player) {
+	if s.Clients.FollowersRefuse() {
+		confirmNoForwarding(s)
+		return
+	}
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, batchesBeforeCut)
+	// A's appends are not delayed, so the followers always have some updates that A has not committed.
+	s.Links.DelayTo(a, s.Delays(1))
+	offerSeries(s, c)
+	if s.Round%2 == 0 {
+		s.Links.Deafen(a)
+		s.Leaders.TryServe(campaignWait, b, c)
+		s.Updates.AwaitAnswers(commitWait)
+	}
+	s.Links.Connect(b, c)
+	s.Confirm(s.Updates.Overwrite(s.Leaders.Serve(b, c)))
+	readAfterAnswers(s, a, b, c)
+}
+
+func confirmNoForwarding(s *moves.Player) {
+	s.Begin()
+	s.Confirm(moves.Seen("followers refuse writes, so they forward none"))
+}
+
+// commitDelayRamp has the delays of the acknowledgements in [commitSlowly], in elections. They rise in steps, because a
+// leader that hears nothing for an election steps down, whereas one that hears everything late may stay.
+var commitDelayRamp = []float64{0.15, 0.3, 0.6, 1.2, 1.8}
+
+// commitSlowly delays the acknowledgements to A, which must not take a slow update for a lost one and append it again.
+func commitSlowly(s *moves.Player) {
+	// batchesPerDelay are spread over one delay, because an update waits longest if it has just missed an append.
+	const batchesPerDelay = 2
+
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, batchesPerDelay*len(commitDelayRamp))
+	delay := new(moves.Fault)
+	for step, elections := range commitDelayRamp {
+		s.Faults.End(delay)
+		delay = s.Links.DelayTo(a, elections)
+		for range batchesPerDelay {
+			s.Updates.Offer(a)
+			s.Wait(elections / batchesPerDelay)
+		}
+		s.Updates.AwaitAnswers(2 * elections)
+		if step == 0 {
+			s.Confirm(moves.Seen("%s got updates while its acknowledgements were delayed", a))
+		}
 	}
 	readAfterAnswers(s, a, b, c)
 }

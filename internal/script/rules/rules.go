@@ -77,7 +77,7 @@ var All = slices.Concat(
 	withTopic("elections", elections),
 	withTopic("replication", replication),
 	withTopic("commitment", commitment),
-	withTopic("reads", reads),
+	withTopic("reads", slices.Concat(reads, leases)),
 	withTopic("persistence", persistence),
 	withTopic("snapshots", snapshots),
 	withTopic("membership", membership),

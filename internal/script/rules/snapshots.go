@@ -1,6 +1,9 @@
 package rules
 
-import "github.com/capsize-raft/capsize/internal/script/moves"
+import (
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+)
 
 // snapshots has the rules for taking, sending and installing snapshots.
 var snapshots = []Rule{
@@ -24,6 +27,9 @@ var snapshots = []Rule{
 		Statement: "A snapshot replaces a conflicting log",
 		Situation: "A has a long tail that B and C lack, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill},
+		Sequels: []Sequel{
+			{Option: stages.Option{Name: "still-running", Fault: moves.Reset}, script: replaceLogOfRunningNode},
+		},
 	},
 	{
 		Name:      "snapshot-is-sent-again",
@@ -122,6 +128,19 @@ func snapshotReplacesLog(s *moves.Player) {
 	catchUpBySnapshot(s, b, a, missed, diverged)
 	s.Links.IsolateAll()
 	s.Faults.Restart(moves.Kill, a)
+	s.Leaders.Elect(a, c)
+	s.Clients.Read(a)
+}
+
+// replaceLogOfRunningNode lets A get its snapshot without a restart, so that the clients of its tail still wait for
+// entries which the snapshot replaces. The cut loses its data, because the link would otherwise deliver the entries.
+func replaceLogOfRunningNode(s *moves.Player) {
+	a, b, c, diverged := diverge(s, shortTail, anyPartOfTail, s.Links.ConnectAndReset)
+	catchUp := s.Snapshots.BeginCatchUp(a, b, s.Clients.Write(b, backlog))
+	s.Confirm(diverged, moves.Seen("%d writes were acknowledged while %s was cut off", backlog, a))
+	s.Links.Connect(a, b)
+	s.Leaders.Serve(b, a)
+	s.Snapshots.ConfirmSnapshot(catchUp)
 	s.Leaders.Elect(a, c)
 	s.Clients.Read(a)
 }

@@ -34,10 +34,12 @@ type listedRule struct {
 	line *reports.Rule
 }
 
-// isUrgent reports whether a rule moves to the front of those that still wait when the calibration ends. This holds
-// for firstRules, for orderlyStopRule, and for the rules with sequels, which take long and which no drawn test reaches.
+// slowRoundRules have further rounds that take long, and that no drawn test reaches.
+var slowRoundRules = []string{"follower-catches-up", "follower-syncs-first"}
+
+// isUrgent reports whether a rule moves to the front of those that still wait when the calibration ends.
 func (r listedRule) isUrgent() bool {
-	return slices.Contains(firstRules, r.Name) || len(r.Sequels) > 0 || r.Name == orderlyStopRule
+	return slices.Contains(firstRules, r.Name) || slices.Contains(slowRoundRules, r.Name) || r.Name == orderlyStopRule
 }
 
 // playedRounds returns how many rounds the script of a rule plays, including their repeats. A count of 0 means one.
