@@ -1,0 +1,168 @@
+//go:build linux && amd64
+
+// Package isolate gives a supervisor a machine that is the same in every run: its own loopback network, host name and
+// temporary directories. It is no sandbox, because the programs can still change all other files.
+package isolate
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/lockstep/job"
+)
+
+// Attributes start a process in the namespaces that [Prepare] needs. Any user is root there.
+func Attributes() *syscall.SysProcAttr {
+	attributes := &syscall.SysProcAttr{
+		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
+	}
+	if os.Geteuid() != 0 {
+		attributes.Cloneflags |= unix.CLONE_NEWUSER
+		attributes.UidMappings = []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}
+		attributes.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
+	}
+	return attributes
+}
+
+// Prepare sets up the namespaces of a process that was started with [Attributes].
+func Prepare(j *job.Job) error {
+	// A new network has no routes. Without this check a wrong start would change the real machine.
+	routes, err := os.ReadFile("/proc/self/net/route")
+	if err != nil || strings.Count(string(routes), "\n") > 1 || sharesMountsWithParent() {
+		return errors.New("the process has no namespaces of its own")
+	}
+	if err := unix.Mount("", "/", "", unix.MS_REC|unix.MS_SLAVE, ""); err != nil {
+		return fmt.Errorf("detach the mounts from those of the machine: %w", err)
+	}
+	// This name resolves without a network.
+	if err := unix.Sethostname([]byte("localhost")); err != nil {
+		return fmt.Errorf("set the host name: %w", err)
+	}
+	unix.Umask(0o022)
+	if err := prepareNetwork(); err != nil {
+		return err
+	}
+	return prepareFiles(j)
+}
+
+func sharesMountsWithParent() bool {
+	own, _ := os.Readlink("/proc/self/ns/mnt")
+	parents, _ := os.Readlink(fmt.Sprintf("/proc/%d/ns/mnt", os.Getppid())) // another user namespace may not read it
+	return own == parents
+}
+
+func prepareFiles(j *job.Job) error {
+	sources := make(map[string]string)
+	for name, path := range j.Mounts { // before they are covered
+		source, err := pin(path)
+		if err != nil {
+			return err
+		}
+		sources[name] = source
+	}
+	// Programs must reach no service of the machine through /run, and must not find its limits in the cgroups.
+	if err := cover("/run"); err != nil {
+		return err
+	}
+	for _, optional := range []string{"/dev/shm", "/sys/fs/cgroup"} {
+		if err := cover(optional); err != nil && !os.IsNotExist(err) {
+			return err
+		}
+	}
+	if err := os.Mkdir(job.Root, 0o755); err != nil {
+		return err
+	}
+	// The order of creation decides the order in which a directory lists its files.
+	for _, name := range slices.Sorted(maps.Keys(j.Files)) {
+		if err := os.WriteFile(filepath.Join(job.Root, name), j.Files[name], 0o600); err != nil {
+			return err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(sources)) {
+		if err := bind(sources[name], filepath.Join(job.Root, name)); err != nil {
+			return err
+		}
+	}
+	return privatizeNewEntries("/tmp")
+}
+
+// pin returns a path that leads to a file even after a mount has covered it.
+func pin(path string) (string, error) {
+	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return "", &fs.PathError{Op: "open", Path: path, Err: err}
+	}
+	return "/proc/self/fd/" + strconv.Itoa(fd), nil
+}
+
+// cover mounts an empty file system in memory on a directory.
+func cover(dir string) error {
+	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=1777"); err != nil {
+		return &fs.PathError{Op: "mount a tmpfs on", Path: dir, Err: err}
+	}
+	return nil
+}
+
+// bind creates a file or a directory that shows another one.
+func bind(source, target string) error {
+	info, err := os.Stat(source)
+	if err != nil {
+		return err
+	}
+	if info.IsDir() {
+		err = os.Mkdir(target, 0o755)
+	} else {
+		err = os.WriteFile(target, nil, 0o644)
+	}
+	if err != nil {
+		return err
+	}
+	if err := unix.Mount(source, target, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
+		return &fs.PathError{Op: "mount", Path: target, Err: err}
+	}
+	return nil
+}
+
+// maxSharedEntries bounds the mounts of [privatizeNewEntries]. A larger directory stays as it is.
+const maxSharedEntries = 2000
+
+// privatizeNewEntries keeps the new entries of a directory from other runs. Concurrent runs have the same process IDs
+// and random numbers, so their temporary files have the same names. What exists stays visible, because the program
+// under test may be among it.
+func privatizeNewEntries(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil || len(entries) > maxSharedEntries {
+		return nil
+	}
+	covered, err := pin(dir)
+	if err != nil {
+		return err
+	}
+	if err := cover(dir); err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		source := filepath.Join(covered, entry.Name())
+		target := filepath.Join(dir, entry.Name())
+		// An entry that cannot be shown was removed meanwhile, or belongs to another user.
+		switch {
+		case strings.HasPrefix(entry.Name(), "hsperfdata_"): // Java lists and removes the files of other processes there
+		case entry.Type() == fs.ModeSymlink:
+			link, _ := os.Readlink(source)
+			_ = os.Symlink(link, target)
+		case entry.IsDir() || entry.Type().IsRegular():
+			_ = bind(source, target)
+		}
+	}
+	return nil
+}

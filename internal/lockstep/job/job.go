@@ -1,0 +1,58 @@
+// Package job has what a supervisor is asked to do, and what it answers. Both cross the border of a process as JSON.
+package job
+
+import "time"
+
+// Root is a directory in memory that only the supervised programs see. The first program starts in it.
+const Root = "/run/capsize"
+
+// Job is a program to run under a supervisor.
+//
+// Every byte that the program can see may change its run. So a caller that wants to repeat a run passes the same
+// arguments and environment, and uses Files and Mounts to hide the paths that differ.
+type Job struct {
+	Argv []string // the first is the path of the program
+	Env  []string
+	// Seed chooses the order of the threads, and all random bytes.
+	Seed uint64
+	// Start is what the wall clock shows at first.
+	Start time.Time
+	// Files has the contents of files to create in [Root], by name.
+	Files map[string][]byte
+	// Mounts has files and directories of this machine that appear in [Root], by their names there.
+	Mounts map[string]string
+	// ServesFUSE lets the programs serve file systems to each other, which makes every operation on a file slower.
+	ServesFUSE bool
+	// Trace is a file that gets a line for each system call. The first line in which two traces differ shows what has
+	// entered a run from outside.
+	Trace string
+	// Inspection, if not nil, ends the run early.
+	Inspection *Inspection
+}
+
+// Inspection hands processes to a debugger.
+type Inspection struct {
+	// At is the time of the wall clock at which all threads stop for good.
+	At time.Time
+	// Directory selects the processes that work in it or below it.
+	Directory string
+	// Command is run with the terminal of the caller, and gets a process ID as its last argument. It is that of the
+	// selected process with the most threads, and among several of those the youngest, which is rarely a start script.
+	Command []string
+}
+
+// Result describes a run that has ended.
+type Result struct {
+	// Status is the exit status of the first program, or 128 plus the number of the signal that has ended it.
+	Status int
+	// Output is the end of what the programs have written to the standard output and error of the first one.
+	Output string
+	// Elapsed is the virtual time of the run.
+	Elapsed time.Duration
+	// Calls is the number of times that a thread has stopped, and Digest is a hash of these stops and their times.
+	Calls, Digest uint64
+	// WasInspected is true if the [Inspection] has ended the run.
+	WasInspected bool
+	// Failure says why the supervisor has given up, and Unavailable why it could not begin on this machine.
+	Failure, Unavailable string
+}

@@ -1,0 +1,306 @@
+package lockstep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/lockstep/job"
+)
+
+// roleVariable makes the test binary act as one of the programs in roles.
+const roleVariable = "LOCKSTEP_TEST_ROLE"
+
+var roles = map[string]func(){"http": raceForServer, "fuse": useSlowFileSystem, "caller": superviseTrue}
+
+// built has the programs that the tests compile.
+var built string
+
+func TestMain(m *testing.M) {
+	if role := roles[os.Getenv(roleVariable)]; role != nil {
+		role()
+		return
+	}
+	var err error
+	built, err = os.MkdirTemp("", "lockstep-test-")
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = os.RemoveAll(built) }()
+	m.Run()
+}
+
+func needs(t testing.TB, program string) string {
+	path, err := exec.LookPath(program)
+	if err != nil {
+		t.Skipf("%s is not installed", program)
+	}
+	return path
+}
+
+// compile builds a file of testdata once, and returns the program.
+func compile(t testing.TB, compiler, source string, flags ...string) string {
+	program := filepath.Join(built, strings.TrimSuffix(source, filepath.Ext(source))+strings.Join(flags, ""))
+	if _, err := os.Stat(program); err == nil {
+		return program
+	}
+	command := exec.Command(needs(t, compiler), append([]string{"testdata/" + source, "-o", program}, flags...)...)
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return program
+}
+
+var start = time.Unix(1_800_000_000, 0)
+
+func jobOf(argv ...string) job.Job {
+	return job.Job{Argv: argv, Env: []string{"PATH=/usr/bin:/bin"}, Seed: 1, Start: start}
+}
+
+func scenario(t testing.TB, name string) job.Job {
+	j := jobOf(job.Root+"/calls", name)
+	j.Mounts = map[string]string{"calls": compile(t, "gcc", "calls.c", "-pthread")}
+	return j
+}
+
+func role(t testing.TB, name string) job.Job {
+	own, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	j := jobOf(own)
+	j.Env = append(j.Env, roleVariable+"="+name)
+	return j
+}
+
+func try(ctx context.Context, t testing.TB, j job.Job) (job.Result, error) {
+	result, err := Run(ctx, j)
+	if errors.Is(err, ErrUnavailable) {
+		t.Skip(err)
+	}
+	return result, err
+}
+
+func run(t testing.TB, j job.Job) job.Result {
+	t.Helper()
+	result, err := try(t.Context(), t, j)
+	if err != nil || result.Status != 0 {
+		t.Fatalf("status %d, error %v, output:\n%s", result.Status, err, result.Output)
+	}
+	return result
+}
+
+// repeats demands the same run for the same seed, and another output for another seed. It returns the output.
+func repeats(t *testing.T, j job.Job) string {
+	t.Helper()
+	first := run(t, j)
+	if again := run(t, j); again != first {
+		t.Errorf("two runs of one seed differ:\n%+v\n%+v", first, again)
+	}
+	j.Seed++
+	if other := run(t, j); other.Output == first.Output {
+		t.Errorf("two seeds give the same output:\n%s", first.Output)
+	}
+	return first.Output
+}
+
+func TestTheSeedChoosesTheOrderOfThreadsAndTheRandomBytes(t *testing.T) {
+	if letters := repeats(t, scenario(t, "threads")); len(letters) != 60 {
+		t.Errorf("the threads have printed %q", letters)
+	}
+	repeats(t, scenario(t, "randomness"))
+}
+
+func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
+	for name, want := range map[string]string{
+		"hour":     "3600000 1800003600 1800003600\n",
+		"timeouts": "poll 0 0 100\nselect 1 94 150\ncondition 1 200\nbusy 500\n",
+		"signals":  "alarm -1 8 2000\ntimer 7 3000\npaused 1 8000\nresumed 3\nkilled 9\nkilled 15\nkilled 6\n",
+		"large":    "20971520 1\n20971520 1\n",
+		"locks":    "semaphore 100\nlock 300\n",
+		"exec":     "executed\n",
+		"clocks":   "child 100 1800086400\nparent 10\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			first := run(t, scenario(t, name))
+			if first.Output != want {
+				t.Errorf("got:\n%swant:\n%s", first.Output, want)
+			}
+			if again := run(t, scenario(t, name)); again != first {
+				t.Errorf("two runs differ:\n%+v\n%+v", first, again)
+			}
+		})
+	}
+}
+
+func TestAThreadOfAnotherProgramFallsBehindOnRequest(t *testing.T) {
+	var other, own int
+	output := run(t, scenario(t, "delays")).Output
+	if _, err := fmt.Sscan(output, &other, &own); err != nil || other < 20 || other > 42 || own > 2 {
+		t.Errorf("the longest sleeps of another program and of the first one took these milliseconds: %q", output)
+	}
+	if longest, _ := strconv.Atoi(strings.TrimSpace(run(t, scenario(t, "lag")).Output)); longest > 2 {
+		t.Errorf("without a request a sleep of 1 ms took %d ms", longest)
+	}
+}
+
+func TestTimerFilesAndTheRandomDeviceOfCxxRepeat(t *testing.T) {
+	testenv.Slow(t)
+	for _, flags := range [][]string{nil, {"-static-libstdc++"}} {
+		output := repeats(t, jobOf(compile(t, "g++", "timers.cpp", flags...)))
+		if !strings.HasPrefix(output, "ready 1, expired 5\nafter close 0\nrandom ") {
+			t.Errorf("with %v:\n%s", flags, output)
+		}
+	}
+}
+
+func wantAnswers(t *testing.T, j job.Job) {
+	t.Helper()
+	if output := repeats(t, j); strings.Count(output, "answer ") != 12 {
+		t.Errorf("want 12 answers:\n%s", output)
+	}
+}
+
+func source(t *testing.T, name string) string {
+	path, err := filepath.Abs("testdata/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestPythonRepeats(t *testing.T) {
+	testenv.Slow(t)
+	wantAnswers(t, jobOf(needs(t, "/usr/bin/python3"), source(t, "echo.py")))
+}
+
+func TestGoRepeats(t *testing.T) { wantAnswers(t, role(t, "http")) }
+
+func TestJavaRepeats(t *testing.T) {
+	testenv.Nightly(t)
+	wantAnswers(t, jobOf(needs(t, "java"), source(t, "Race.java")))
+}
+
+func TestRustRepeats(t *testing.T) {
+	testenv.Nightly(t)
+	wantAnswers(t, jobOf(compile(t, "rustc", "race.rs")))
+}
+
+func raceForServer() {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		panic(err)
+	}
+	go func() {
+		panic(http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Client", r.RemoteAddr)
+		})))
+	}()
+	var clients sync.WaitGroup
+	for client := range 12 {
+		clients.Go(func() {
+			time.Sleep(rand.N(time.Minute))
+			response, err := http.Get("http://" + listener.Addr().String())
+			if err != nil {
+				panic(err)
+			}
+			fmt.Println("answer", client, response.Header.Get("Client"), time.Now().UnixNano())
+		})
+	}
+	clients.Wait()
+}
+
+func TestWhatCannotBeSupportedIsAFailureOfTheSupervisor(t *testing.T) {
+	for name, c := range map[string]struct {
+		level func(testing.TB)
+		want  string
+	}{
+		"uring": {func(testing.TB) {}, "calls calls io_uring_setup, which the supervisor does not support: configure it"},
+		"fifo":  {func(t testing.TB) { testenv.Nightly(t) }, "waits in the system call openat"},
+		"spin":  {func(t testing.TB) { testenv.Nightly(t) }, "without a system call"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.level(t)
+			_, err := try(t.Context(), t, scenario(t, name))
+			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "real processes") {
+				t.Errorf("got %v", err)
+			}
+		})
+	}
+}
+
+func TestTheStatusOfTheFirstProgramIsReturnedAndNoProcessSurvivesIt(t *testing.T) {
+	lock := filepath.Join(t.TempDir(), "lock")
+	result, err := try(t.Context(), t, jobOf("/bin/sh", "-c", "setsid "+needs(t, "flock")+" "+lock+" sleep 100 & sleep 1; exit 7"))
+	if err != nil || result.Status != 7 {
+		t.Fatalf("got %+v, %v", result, err)
+	}
+	file, err := os.Open(lock)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = file.Close() }()
+	if err := syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		t.Errorf("a process still holds the lock: %v", err)
+	}
+}
+
+func TestAnInterruptedRunCanCleanUp(t *testing.T) {
+	ready := filepath.Join(t.TempDir(), "ready")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() {
+		for _, err := os.Stat(ready); err != nil && ctx.Err() == nil; _, err = os.Stat(ready) {
+			time.Sleep(time.Millisecond)
+		}
+		cancel()
+	}()
+	result, err := try(ctx, t, jobOf("/bin/sh", "-c", "trap 'echo bye; exit' INT; : >"+ready+"; while :; do sleep 1; done"))
+	if err != nil || result.Output != "bye\n" {
+		t.Errorf("got %+v, %v", result, err)
+	}
+}
+
+func TestTemporaryFilesStayInTheRun(t *testing.T) {
+	name := "/tmp/" + filepath.Base(built) + "-private"
+	run(t, jobOf("/bin/sh", "-c", "echo >"+name+" && test -d "+built))
+	if err := os.Remove(name); err == nil {
+		t.Errorf("the run has created %s on the machine", name)
+	}
+}
+
+func superviseTrue() {
+	result, err := Run(context.Background(), jobOf("/bin/sh", "-c", "sleep 60; id -u"))
+	fmt.Printf("%q %v", result.Output, err)
+}
+
+func TestAUserWithoutRootGetsANamespace(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("the other tests run without root")
+	}
+	const nobody = 65534
+	command := exec.Command("/proc/self/exe")
+	command.Dir = "/"
+	command.Env = []string{roleVariable + "=caller"}
+	command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	out, err := command.CombinedOutput()
+	if strings.Contains(string(out), ErrUnavailable.Error()) {
+		t.Skipf("%s", out)
+	}
+	if err != nil || string(out) != `"0\n" <nil>` {
+		t.Errorf("got %s, %v", out, err)
+	}
+}

@@ -1,0 +1,243 @@
+//go:build linux && amd64
+
+package supervisor
+
+import (
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
+	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
+	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
+)
+
+// clock is one of the clocks by which a thread can wait.
+type clock int
+
+const (
+	monotonicClock clock = iota // of its process
+	wallClock                   // of its process
+	machineClock                // which no fault changes
+)
+
+// clockOf returns the clock for an ID of Linux. Processor time is shown as monotonic time.
+func clockOf(id uint64) clock {
+	if uint32(id) <= unix.CLOCK_TAI && vdso.WallClocks>>uint32(id)&1 != 0 {
+		return wallClock
+	}
+	return monotonicClock
+}
+
+// deadline is a time on one of the clocks, so it follows a fault of that clock.
+type deadline struct {
+	clock clock
+	at    int64
+}
+
+var noDeadline = deadline{at: never}
+
+// shown returns what a process reads from a clock now.
+func (s *supervisor) shown(p *process, c clock) int64 {
+	switch c {
+	case monotonicClock:
+		return p.clocks.Monotonic.At(s.now)
+	case wallClock:
+		return p.clocks.Wall.At(s.now + s.epoch)
+	}
+	return s.now
+}
+
+// timeOf returns when a deadline of a process passes, if its clocks stay as they are.
+func (s *supervisor) timeOf(p *process, d deadline) int64 {
+	if d.clock == machineClock || d.at == never {
+		return d.at
+	}
+	line, offset := p.clocks.Monotonic, int64(0)
+	if d.clock == wallClock {
+		line, offset = p.clocks.Wall, s.epoch
+	}
+	at, ok := line.When(d.at)
+	if !ok {
+		return never
+	}
+	return at - offset
+}
+
+// after returns the deadline for a timeout.
+func (s *supervisor) after(t *thread, timeout int64) deadline {
+	if timeout == never {
+		return noDeadline
+	}
+	return deadline{monotonicClock, s.shown(t.process, monotonicClock) + timeout}
+}
+
+// remaining returns the time until a deadline.
+func (s *supervisor) remaining(p *process, d deadline) int64 { return max(d.at-s.shown(p, d.clock), 0) }
+
+// The units of the second field of struct timespec and struct timeval.
+const (
+	nanoseconds  = 1
+	microseconds = 1000
+)
+
+// loadTime reads a struct timespec or timeval. An omitted one, or one that lies centuries ahead, is never.
+func (t *thread) loadTime(address uint64, unit int64) int64 {
+	const maxSeconds = 1 << 32
+	fields := tracee.Load[[2]int64](&t.Thread, address)
+	if address == 0 || fields[0] > maxSeconds {
+		return never
+	}
+	return max(fields[0], 0)*int64(time.Second) + fields[1]*unit
+}
+
+func (t *thread) storeTime(address uint64, unit, value int64) {
+	tracee.Store(&t.Thread, address, [2]int64{value / int64(time.Second), value % int64(time.Second) / unit})
+}
+
+// fromMilliseconds converts the timeout of poll or epoll_wait.
+func fromMilliseconds(timeout uint64) int64 {
+	if int32(timeout) < 0 {
+		return never
+	}
+	return int64(int32(timeout)) * int64(time.Millisecond)
+}
+
+// fillPage shows the clocks of the process to its next thread, and returns how often that may read them.
+func (p *process) fillPage(page *vdso.Page, now, epoch int64) (readings int64) {
+	*page = vdso.Page{
+		Readings: maxReadings, Monotonic: p.clocks.Monotonic.At(now), Wall: p.clocks.Wall.At(now + epoch),
+		MonotonicStep: int64(readingCost * p.clocks.Monotonic.Rate / guest.NormalRate),
+		WallStep:      int64(readingCost * p.clocks.Wall.Rate / guest.NormalRate),
+	}
+	return maxReadings
+}
+
+// readClock answers a reading that has not used the page, or that was one too many.
+func (s *supervisor) readClock(t *thread) bool {
+	const freeReadings = 20 // an ordinary thread may exhaust the page a few times while it computes
+	if t.idleCalls < freeReadings {
+		t.idleCalls++
+	} else if !s.backOff(t) {
+		return false
+	}
+	wall := s.shown(t.process, wallClock)
+	switch t.Call() {
+	case unix.SYS_CLOCK_GETTIME:
+		t.storeTime(t.Arg(1), nanoseconds, s.shown(t.process, clockOf(t.Arg(0))))
+	case unix.SYS_GETTIMEOFDAY:
+		t.storeTime(t.Arg(0), microseconds, wall)
+		tracee.Store(&t.Thread, t.Arg(1), uint64(0))
+	case unix.SYS_TIME:
+		seconds := wall / int64(time.Second)
+		tracee.Store(&t.Thread, t.Arg(0), seconds)
+		return t.answer(seconds)
+	}
+	return t.answer(0)
+}
+
+func (s *supervisor) yield(t *thread) bool { return s.backOff(t) && t.answer(0) }
+
+// shortestSleep is the default timer slack of Linux.
+const shortestSleep = int64(50 * time.Microsecond)
+
+func (s *supervisor) sleep(t *thread) bool {
+	request, rest, isAbsolute := t.Arg(0), t.Arg(1), false
+	if t.Call() == unix.SYS_CLOCK_NANOSLEEP {
+		request, rest, isAbsolute = t.Arg(2), t.Arg(3), t.Arg(1)&unix.TIMER_ABSTIME != 0
+	}
+	var until deadline
+	switch {
+	case t.hasWaited:
+	case isAbsolute:
+		until = deadline{clockOf(t.Arg(0)), t.loadTime(request, nanoseconds)}
+	case t.process.monitor() == t:
+		until = deadline{machineClock, s.now + t.process.monitorSleep(t.loadTime(request, nanoseconds))}
+	default:
+		until = s.after(t, max(t.loadTime(request, nanoseconds), shortestSleep))
+	}
+	switch s.wait(t, until) {
+	case expired:
+		return t.answer(0)
+	case interrupted:
+		if !isAbsolute {
+			t.storeTime(rest, nanoseconds, s.remaining(t.process, t.deadline))
+		}
+		return t.fail(unix.EINTR)
+	}
+	return false
+}
+
+// monitor returns the thread sysmon of a Go program, which is the first that the runtime starts, or nil.
+//
+// It wakes every 20 µs while the program is busy, which would cause most of the program's stops. Its only urgent task
+// is to take the processor from a thread that waits in a system call. So it sleeps for its longest period, unless such
+// a call has begun.
+func (p *process) monitor() *thread {
+	if !p.isGo || len(p.threads) < 2 {
+		return nil
+	}
+	return p.threads[1]
+}
+
+const longestMonitorSleep = int64(10 * time.Millisecond)
+
+func (p *process) monitorSleep(requested int64) int64 {
+	switch {
+	case requested > longestMonitorSleep: // a library in C has started this thread before the runtime could
+		return min(requested, never/2)
+	case p.promptMonitorSleeps == 0:
+		return longestMonitorSleep
+	}
+	p.promptMonitorSleeps--
+	return shortestSleep
+}
+
+// hurryMonitor is called when a thread begins to wait in a call during which Go keeps its processor.
+func (s *supervisor) hurryMonitor(p *process) {
+	monitor := p.monitor()
+	if monitor == nil {
+		return
+	}
+	p.promptMonitorSleeps = 2 // it must see the same call twice
+	isSleeping := monitor.hasWaited && monitor.Call() == unix.SYS_NANOSLEEP && monitor.deadline.clock == machineClock
+	if isSleeping && monitor.deadline.at <= s.now+longestMonitorSleep {
+		p.promptMonitorSleeps--
+		monitor.deadline.at = min(monitor.deadline.at, s.now+shortestSleep)
+		monitor.wakeAt = min(monitor.wakeAt, monitor.deadline.at)
+	}
+}
+
+// answerGuest answers a request of package guest.
+func (s *supervisor) answerGuest(t *thread) bool {
+	kind, number, address := t.Arg(1), int64(t.Arg(2)), t.Arg(3)
+	switch kind {
+	case guest.Ping:
+		return t.answer(0)
+	case guest.UseNetwork:
+		return s.useNetwork(t, address, number)
+	case guest.DelayThreads:
+		s.delays = delays{until: s.now + number}
+		return t.answer(0)
+	}
+	p := s.findProcess(int(number))
+	switch {
+	case p == nil:
+		return t.fail(unix.ESRCH)
+	case kind == guest.GetClocks:
+		tracee.Store(&t.Thread, address, p.clocks)
+	case kind == guest.SetClocks:
+		before := s.shown(p, monotonicClock)
+		p.clocks = tracee.Load[guest.Clocks](&t.Thread, address)
+		// The process may have run at its old rate since the caller has read the time.
+		p.clocks.Monotonic.Fake += max(before-s.shown(p, monotonicClock), 0)
+		for _, other := range p.threads {
+			if other.hasWaited {
+				other.wake() // its handler finds out when the deadline passes now
+			}
+		}
+	default:
+		return t.fail(unix.EINVAL)
+	}
+	return t.answer(0)
+}

@@ -1,0 +1,107 @@
+//go:build linux && amd64
+
+package supervisor
+
+import (
+	"encoding/binary"
+	"io"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/lockstep/procfs"
+	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
+)
+
+// This file answers the calls that would reveal the real machine or its random numbers.
+
+// randomize fills memory of a thread with bytes from the seed, and returns their number.
+func (s *supervisor) randomize(t *thread, address, size uint64) int64 {
+	const maxBytes = 32 << 20 // as in getrandom(2)
+	size = min(size, maxBytes)
+	data := make([]byte, 0, size+8)
+	for uint64(len(data)) < size {
+		data = binary.LittleEndian.AppendUint64(data, s.entropy.Uint64())
+	}
+	if !t.Write(address, data[:size]) {
+		return -int64(unix.EFAULT)
+	}
+	return int64(size)
+}
+
+// describeMachine shows a machine with one processor, because runtimes spin while they wait if there are more.
+func (s *supervisor) describeMachine(t *thread) bool {
+	const ticksPerSecond = 100
+	switch t.Call() {
+	case unix.SYS_GETRANDOM:
+		return t.answer(s.randomize(t, t.Arg(0), t.Arg(1)))
+	case unix.SYS_GETCPU:
+		tracee.Store(&t.Thread, t.Arg(0), uint32(0))
+		tracee.Store(&t.Thread, t.Arg(1), uint32(0))
+	case unix.SYS_SCHED_GETAFFINITY:
+		tracee.Store(&t.Thread, t.Arg(2), uint64(1))
+		return t.answer(8)
+	case unix.SYS_GETRUSAGE:
+		tracee.Store(&t.Thread, t.Arg(1), unix.Rusage{})
+	case unix.SYS_TIMES:
+		tracee.Store(&t.Thread, t.Arg(0), unix.Tms{})
+		return t.answer(s.now / (int64(time.Second) / ticksPerSecond))
+	case unix.SYS_SYSINFO:
+		tracee.Store(&t.Thread, t.Arg(0), unix.Sysinfo_t{
+			Uptime: s.now / int64(time.Second), Totalram: procfs.Memory, Freeram: procfs.Memory / 2, Unit: 1,
+		})
+	}
+	return t.answer(0)
+}
+
+// readMachineFile answers a read of /dev/urandom or of a file in /proc, and reports whether it has done so. own is a
+// copy of the descriptor, with which it shares its position.
+func (s *supervisor) readMachineFile(t *thread, name string, own int) bool {
+	isRandom := name == "/dev/urandom" || name == "/dev/random"
+	if !isRandom && !strings.HasPrefix(name, "/proc/") {
+		return false
+	}
+	address, size := t.Arg(1), t.Arg(2)
+	if t.Call() == unix.SYS_READV { // a short read fills only the first buffer that has room
+		parts := tracee.Load[[2][2]uint64](&t.Thread, address)
+		if parts[0][1] == 0 && size > 1 {
+			parts[0] = parts[1]
+		}
+		address, size = parts[0][0], parts[0][1]
+	}
+	if isRandom {
+		return t.answer(s.randomize(t, address, size))
+	}
+	p := t.process
+	position, _ := unix.Seek(own, 0, io.SeekCurrent) // a file that has none is read from its start
+	if position == 0 || p.lastRead.name != name {
+		text, isRewritten := s.machine().Text(name, func() string {
+			buffer := make([]byte, 32<<10)
+			n, _ := unix.Pread(own, buffer, 0) // the file of a process that has ended is empty
+			return string(buffer[:max(n, 0)])
+		})
+		if !isRewritten {
+			return false
+		}
+		p.lastRead = machineFile{name, text}
+	}
+	text := p.lastRead.text[min(int64(len(p.lastRead.text)), max(position, 0)):]
+	text = text[:min(uint64(len(text)), size)]
+	_, _ = unix.Seek(own, position+int64(len(text)), io.SeekStart)
+	t.Write(address, []byte(text))
+	return t.answer(int64(len(text)))
+}
+
+// machineFile is a rewritten file of /proc, which a process may read in several parts.
+type machineFile struct{ name, text string }
+
+func (s *supervisor) machine() procfs.Machine {
+	return procfs.Machine{
+		Booted: time.Unix(0, s.epoch), Uptime: time.Duration(s.now), Random: s.entropy,
+		IsPaused: func(id int) bool {
+			t := s.findThread(id)
+			return t != nil && t.process.isPaused
+		},
+	}
+}
