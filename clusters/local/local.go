@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/internal/tunnel"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
@@ -77,7 +78,9 @@ func New(options Options) (*Cluster, error) {
 		c.nodes = append(c.nodes, fmt.Sprintf("n%d", i+1))
 	}
 	assign := c.assignPorts
-	if options.Namespaces {
+	if options.Namespaces && guest.IsSupervised() {
+		assign = c.assignSupervised
+	} else if options.Namespaces {
 		assign = c.assignAddresses
 	}
 	err := assign()
@@ -152,19 +155,25 @@ func (c *Cluster) assignPorts() (err error) {
 				if from == to || isDirect {
 					continue
 				}
-				requests = append(requests, portRequest{what: fmt.Sprintf("the link from %s to %s", from, to),
-					assign: func(address string) {
-						c.dial[link{from, to, port.Name}] = address
-						c.links[to] = append(c.links[to], clusters.Link{
-							From: from, To: to, Listen: address, Target: c.listen[endpoint{to, port.Name}],
-						})
-					}})
+				requests = append(requests, c.linkRequest(from, to, port.Name))
 			}
 		}
 	}
 	c.release, err = choosePorts(requests, c.options.BasePort)
 	return err
 }
+
+// linkRequest returns the request for the port of a proxy, which the sender of its link then dials.
+func (c *Cluster) linkRequest(from, to, port string) portRequest {
+	return portRequest{what: fmt.Sprintf("the link from %s to %s", from, to), assign: func(address string) {
+		c.dial[link{from, to, port}] = address
+		c.links[to] = append(c.links[to], clusters.Link{
+			From: from, To: to, Listen: address, Target: c.listen[endpoint{to, port}],
+		})
+	}}
+}
+
+func (c *Cluster) hostDir(node string) string { return filepath.Join(c.options.Dir, node) }
 
 // makeDirs creates the hosts' directories and records which ones.
 func (c *Cluster) makeDirs() error {
@@ -175,7 +184,7 @@ func (c *Cluster) makeDirs() error {
 		c.made = append(c.made, c.options.Dir)
 	}
 	for _, node := range c.nodes {
-		dir := filepath.Join(c.options.Dir, node)
+		dir := c.hostDir(node)
 		if err := os.Mkdir(dir, 0o755); err != nil {
 			return fmt.Errorf("create the directory of %s: %w", node, err)
 		}

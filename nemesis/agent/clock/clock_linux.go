@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
 // Clock is the clock of one process. Its methods may be called concurrently. Where several
@@ -34,7 +36,12 @@ type Clock struct {
 }
 
 // Attach hooks a process that runs, or opens the hook that it has.
-func Attach(pid int) (*Clock, error) { return attach(pid, machines[runtime.GOARCH], false) }
+func Attach(pid int) (*Clock, error) {
+	if guest.IsSupervised() {
+		return attachSupervised(pid)
+	}
+	return attach(pid, machines[runtime.GOARCH], false)
+}
 
 func attach(pid int, m machine, viaSyscall bool) (*Clock, error) {
 	c, image, err := open(pid, m)
@@ -59,7 +66,13 @@ func attach(pid int, m machine, viaSyscall bool) (*Clock, error) {
 // The calling thread is the parent of the process as far as Pdeathsig in SysProcAttr is
 // concerned; a caller that sets it has to be locked to its thread.
 func Start(command *exec.Cmd) (*Clock, error) {
-	return start(command, machines[runtime.GOARCH], false, 0)
+	if !guest.IsSupervised() {
+		return start(command, machines[runtime.GOARCH], false, 0)
+	}
+	if err := command.Start(); err != nil {
+		return nil, err
+	}
+	return attachSupervised(command.Process.Pid)
 }
 
 // start hooks a command, gives it a signal, where that is not 0, and lets it run.
@@ -107,6 +120,9 @@ func start(command *exec.Cmd, m machine, viaSyscall bool, signal syscall.Signal)
 // Supported tries the hook on a child process, which it kills before its first instruction. It returns how clocks are
 // changed, or why they cannot be.
 func Supported() (how string, err error) {
+	if guest.IsSupervised() {
+		return howSupervised, nil
+	}
 	command := exec.Command("/proc/self/exe")
 	command.Env = []string{}
 	c, err := start(command, machines[runtime.GOARCH], false, syscall.SIGKILL)
@@ -222,6 +238,10 @@ func (c *Clock) write(b []byte, at int64) error {
 }
 
 func (c *Clock) lines() (index uint32, realtime, monotonic line, err error) {
+	if guest.IsSupervised() {
+		realtime, monotonic, err = c.supervisedLines()
+		return 0, realtime, monotonic, err
+	}
 	b := make([]byte, atSlots+2*slotSize)
 	if _, err := c.memory.ReadAt(b, c.base); err != nil {
 		return 0, line{}, line{}, fmt.Errorf("read the clock of pid %d: %w", c.pid, refusal(err))
@@ -278,6 +298,9 @@ func (c *Clock) change(next func(realtime, monotonic line) (line, line, error)) 
 	if c.closed {
 		return fmt.Errorf("change the clock of pid %d: %w", c.pid, os.ErrClosed)
 	}
+	if guest.IsSupervised() {
+		return c.changeSupervised(next)
+	}
 	if _, _, _, err := c.lines(); err != nil {
 		return err // else a process that executed another program would be stopped for nothing
 	}
@@ -315,6 +338,9 @@ func (c *Clock) Close() error {
 		return nil
 	}
 	c.closed = true
+	if guest.IsSupervised() {
+		return nil
+	}
 	return errors.Join(c.poke(false), c.memory.Close())
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/procstat"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
 // server is a process without which the program has ended.
@@ -101,7 +102,8 @@ func (p *Program) findServers() {
 		}
 	}
 	p.foreignPort = 0
-	if len(p.servers) > 0 || len(members) == 0 {
+	// Under a supervisor other nodes may listen on the same port, and no service manager can be reached.
+	if len(p.servers) > 0 || len(members) == 0 || guest.IsSupervised() {
 		return
 	}
 	hidden := slices.ContainsFunc(members, func(m Process) bool { return len(m.descriptors()) == 0 })
