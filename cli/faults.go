@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/deploy/unsupervised"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -66,7 +67,7 @@ const onlyScheduled = "Only with --schedule: "
 
 // faultList returns the names of all faults by group, and of the scenarios.
 func faultList() string {
-	var groups, simulated, scheduled []string
+	var groups, simulated, onlyReal, scheduled []string
 	members := make(map[string][]string)
 	for _, fault := range schedule.Faults() {
 		about := fault.About()
@@ -77,6 +78,9 @@ func faultList() string {
 		members[group] = append(members[group], about.Name)
 		if virtual.Simulates(fault, about.WithDefaults(nil)) {
 			simulated = append(simulated, about.Name)
+		}
+		if whyNotSupervised(about) != "" {
+			onlyReal = append(onlyReal, about.Name)
 		}
 		if len(about.Cards) == 0 {
 			scheduled = append(scheduled, about.Name)
@@ -90,7 +94,8 @@ func faultList() string {
 	}
 	text := twoColumns("GROUP", "FAULTS", groups, func(group string) string { return strings.Join(members[group], ", ") })
 	return text + "\nScenarios: " + strings.Join(schedule.ScenarioNames(), ", ") + "\n\nIn virtual time: " +
-		strings.Join(simulated, ", ") + "\n\n" + onlyScheduled + strings.Join(scheduled, ", ") +
+		strings.Join(simulated, ", ") + "\n\nIn virtual time, a system file without package has the faults of a local " +
+		"cluster instead, except: " + strings.Join(onlyReal, ", ") + "\n\n" + onlyScheduled + strings.Join(scheduled, ", ") +
 		"\n\n--nemesis accepts each of the other names. checker faults NAME says what it does and where it works.\n"
 }
 
@@ -108,7 +113,23 @@ func writeFault(out io.Writer, fault schedule.Fault) {
 	for _, where := range schedule.Where(fault, virtualTime) {
 		fmt.Fprintf(out, "    %s: %s\n", where.Place, strings.ReplaceAll(where.How, "`", ""))
 	}
+	if why := whyNotSupervised(about); why != "" {
+		fmt.Fprintf(out, "    virtual time, without package: no, because %s\n", why)
+	}
 	fmt.Fprintln(out)
+}
+
+// whyNotSupervised returns why a fault of a local cluster does not work under the supervisor; "" if it does.
+func whyNotSupervised(about schedule.About) string {
+	if about.Needs == nil {
+		return ""
+	}
+	for _, ability := range about.Needs(about.WithDefaults(nil)) {
+		if why := unsupervised.Abilities[ability]; why != "" {
+			return why
+		}
+	}
+	return ""
 }
 
 // writeParam describes one parameter of a fault, with a line for each choice that its meaning explains.

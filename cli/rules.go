@@ -26,7 +26,7 @@ situation for which the rule exists, and print a checklist. Each rule ends as
 held, violated, not reached or not applicable. See docs/rules.md.
 
 The scripts choose the nodes, the operations and the faults. With --cluster
-virtual, a Go program runs in virtual time.
+virtual, the system runs in virtual time.
 
 After the calibration it estimates how long the scripts will take. If --budget
 ends first, it lists the rules that are left.

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -28,10 +29,12 @@ type simulateFlags struct {
 	collect bool
 	workers workerOptions
 
-	// These are only for a Go program.
+	// These are only for a program.
 	budget, shrink time.Duration
 	parallel       int
 	debug          bool
+	debugAt        time.Duration
+	debugNode      string
 	base           string
 }
 
@@ -39,9 +42,10 @@ func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	flags := simulateFlags{workers: workerOptions{pod: pod}}
 	cmd := &cobra.Command{
 		Use:   "simulate",
-		Short: "Test a Go program or the reference node in virtual time",
-		Long: `Search a Go program for bugs in virtual time, which is much faster than real
-time and lets a seed repeat a failure exactly.
+		Short: "Test your program or the reference node in virtual time",
+		Long: `Search a program for bugs in virtual time, where a seed repeats a failure
+exactly. A Go program runs in one process, much faster than in real time. Any
+other Linux program runs under a supervisor, one thread at a time.
 
 --system names your system file or a built-in system. Capsize builds that
 program, and runs it unchanged as the nodes of many different tests. The search
@@ -54,7 +58,7 @@ each of --seeds seeds. See docs/simulate.md.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are decided like any search, which docs/explore.md describes.`,
-		Example: `  # Search your own Go program for a minute
+		Example: `  # Search your own program for a minute
   checker simulate --system mine.yaml
 
   # Search a release of etcd
@@ -104,12 +108,14 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 // have a system for real runs that cannot be simulated, which is no such choice.
 func namesProgram(cmd *cobra.Command, plan *harness.Plan) bool {
 	isFlag := cmd.Flags().Changed("system") && plan.System != harness.DefaultPlan().System
-	return plan.SystemFile != "" || plan.HasGoSource() || isFlag
+	isSaved := plan.Cluster == virtual.Cluster && plan.System != harness.DefaultPlan().System
+	return plan.SystemFile != "" || plan.HasGoSource() || isFlag || isSaved
 }
 
 // simulateReference simulates the reference node.
 func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.Status) error {
-	if err := rejectUnused(cmd, plankey.InReference, "budget", "shrink", "parallel", "debug", "base"); err != nil {
+	onlyForPrograms := []string{"budget", "shrink", "parallel", "debug", "debug-at", "debug-node", "base"}
+	if err := rejectUnused(cmd, plankey.InReference, onlyForPrograms...); err != nil {
 		return err
 	}
 	if f.seeds == 0 {
@@ -134,6 +140,9 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 // this kind of simulation.
 func rejectUnused(cmd *cobra.Command, kind plankey.Trait, flags ...string) error {
 	tolerated := []string{plankey.SSHConfig.Name} // every release has accepted it
+	if kind == plankey.InProgram {
+		tolerated = append(tolerated, plankey.NodeBinary.Name) // the supervisor runs it
+	}
 	if hasWorkers(cmd) {
 		tolerated = append(tolerated, clusterKeys...)
 	}

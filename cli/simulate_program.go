@@ -5,6 +5,7 @@ import (
 	"math"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// addForProgram adds the flags that only the simulation of a Go program has.
+// addForProgram adds the flags that only the simulation of a program has.
 func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
 	all := cmd.Flags()
 	all.DurationVar(&f.budget, "budget", time.Minute,
@@ -29,13 +30,18 @@ func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
 	all.IntVar(&f.parallel, "parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
 	all.StringVar(&f.base, "base", "",
 		"with --system: Git commit since which lines count as changed (default: the merge base with the main branch)")
-	all.BoolVar(&f.debug, "debug", false, "with the --config of a program's run: repeat it under the debugger Delve")
+	all.BoolVar(&f.debug, "debug", false,
+		"with the --config of a program's run: repeat it under Delve, or stop it for gdb if the file has no package")
+	all.DurationVar(&f.debugAt, "debug-at", 0,
+		"with --debug and gdb: time of the history at which the nodes stop (default: that of the violation)")
+	all.StringVar(&f.debugNode, "debug-node", "",
+		"with --debug and gdb: the node to examine (default: the one that the report blames)")
 }
 
 // noBudget is the budget of a search that only --seeds ends.
 const noBudget = 1000 * time.Hour
 
-// simulateProgram searches a Go program in virtual time, or repeats a run of it.
+// simulateProgram searches a program in virtual time, or repeats a run of it.
 func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Status) error {
 	if err := rejectUnused(cmd, plankey.InProgram); err != nil {
 		return err
@@ -66,6 +72,10 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	switch {
 	case f.debug && !repeats:
 		return &harness.UsageError{Reason: "--debug repeats one run: pass only its plan.yaml with --config"}
+	case f.debug && plan.NeedsSupervisor():
+		return f.debugSupervised(cmd, plan, status)
+	case hasFlag("debug-at") || hasFlag("debug-node"):
+		return &harness.UsageError{Reason: "--debug-at and --debug-node need --debug, and a system file without package"}
 	case f.debug:
 		return debugProgram(cmd, plan, status)
 	case repeats:
@@ -99,6 +109,9 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status
 		judgement, report, err := harness.Run(ctx, plan, progress, false)
 		if err != nil {
 			return err
+		}
+		if run == 1 {
+			warnOfOtherPrograms(cmd, rundir.Directory(report.Dir))
 		}
 		record := replay.RecordOf(report.History)
 		same := run > 1 && slices.Equal(record, before)
@@ -136,6 +149,18 @@ func debugProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status)
 	}
 	*status = judgement.Status
 	return show(cmd, judgement, report)
+}
+
+// warnOfOtherPrograms warns if a run has had other programs than the one whose plan it repeats.
+func warnOfOtherPrograms(cmd *cobra.Command, repetition rundir.Directory) {
+	facts, err := rundir.LoadFacts(repetition)
+	if err != nil || facts.Program == nil {
+		return
+	}
+	if changed := rundir.ChangedPrograms(cmd.Flag("config").Value.String(), facts.Program.Checksums); len(changed) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the checksum of %s differs from that in the saved test, so the history "+
+			"may differ too\n", reports.Lines(strings.Join(changed, ", ")))
+	}
 }
 
 // warnOfOtherVersion warns if another version of Capsize has saved the configuration file of a simulation.

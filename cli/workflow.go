@@ -144,7 +144,7 @@ func canSimulate(path string) bool {
 	plan.System, plan.SystemFile = "command", path
 	plan.Cluster = virtual.Cluster
 	plan.Workload = plan.DefaultWorkload()
-	return plan.Validate() == nil
+	return !plan.NeedsSupervisor() && plan.Validate() == nil
 }
 
 // fillTemplate returns the text of a file that a command creates.

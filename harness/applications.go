@@ -7,7 +7,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/plainlock"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -26,7 +25,7 @@ func (r *run) failovers() []string {
 	if p.system.file.Data != "" && (slices.Contains(p.Nemesis, "none") || slices.ContainsFunc(p.Nemesis, kills)) {
 		faults = append(faults, faultspec.ProbeKill)
 	}
-	if p.Cluster == virtual.Cluster { // real runs prepare partitions only if their schedule has one
+	if p.isSimulatedProgram() { // real runs prepare partitions only if their schedule has one
 		faults = append(faults, faultspec.ProbePartition)
 	}
 	return faults

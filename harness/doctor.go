@@ -24,6 +24,9 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 		return nil, err
 	}
 	resolved.Nemesis, resolved.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
+	if plan.isSupervised() {
+		return resolved.doctorSupervised(ctx, RunOptions{Out: out})
+	}
 	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
 		resolved.Nodes = min(plan.Nodes, doctorContainers)
 	}

@@ -23,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
@@ -208,7 +207,7 @@ func (p *Plan) shippedEntries() known.List {
 // shippedCaveat says if the program lacks the hooks that its known findings need; "" if it has them.
 func (p *resolvedPlan) shippedCaveat() string {
 	isBuiltElsewhere := p.hasSystemFile() || p.NodeBinary != "" && p.system.Module != ""
-	if !isBuiltElsewhere || p.Cluster == virtual.Cluster || len(p.knownFindings().Causes()) == 0 {
+	if !isBuiltElsewhere || p.isSimulatedProgram() || len(p.knownFindings().Causes()) == 0 {
 		return ""
 	}
 	return "the shipped known findings of libraries have no effect, because Capsize " +

@@ -19,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/reports"
@@ -178,7 +177,7 @@ func (p *resolvedPlan) applyDefaults() {
 	if p.Seed == 0 {
 		p.Seed = NewSeed()
 	}
-	if p.Cluster == virtual.Cluster && p.SystemVersion == "" { // so that real processes run the same release
+	if p.isSimulatedProgram() && p.SystemVersion == "" { // so that real processes run the same release
 		p.SystemVersion = p.system.simulatedVersion
 	}
 	p.allowForPreload()

@@ -29,7 +29,7 @@ func (r *recorded) addInputs(report *reports.Run) {
 		return
 	}
 	report.Install, report.Elsewhere = installCommand(r.Facts.Version), "checker run --config plan.yaml"
-	if r.Facts.Virtual {
+	if r.Facts.InVirtualTime() {
 		report.Elsewhere = "checker simulate --config plan.yaml"
 	}
 	for _, path := range []string{r.Dir.Plan(), r.Dir.Schedule(), r.Dir.System()} {
@@ -43,6 +43,9 @@ func (r *recorded) addInputs(report *reports.Run) {
 			report.Needs = append(report.Needs, needs...)
 		} else if !r.Facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
 			report.Elsewhere += " --schedule schedule.yaml"
+		}
+		if path == r.Dir.Plan() && r.Facts.Program != nil {
+			text = append(rundir.ChecksumLines(r.Facts.Program.Checksums), text...)
 		}
 		if path == r.Dir.Plan() && report.Verdict == StatusInvalid.String() {
 			text = append([]byte(rundir.FailureMark+"\n"), text...)

@@ -42,11 +42,7 @@ func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) e
 
 // deploy starts a cluster with the system, and waits until every node serves requests.
 func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.Schedule) error {
-	survey, err := d.Install(ctx, deploy.Needs{
-		Disks: planned.Needs(agent.Disks), Probes: r.plan.needsProbes(planned),
-		Names:         planned.Needs(schedule.NewAddresses) || planned.Needs(faultspec.HiddenNames),
-		OnlyNodeLinks: planned.Script != nil,
-	})
+	survey, err := d.Install(ctx, r.needs(planned))
 	if err != nil {
 		return err
 	}
@@ -61,13 +57,30 @@ func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.
 	return nil
 }
 
+// needs returns what the faults of the run demand of its cluster.
+func (r *run) needs(planned nemesis.Schedule) deploy.Needs {
+	return deploy.Needs{
+		Disks: planned.Needs(agent.Disks), Probes: r.plan.needsProbes(planned),
+		Names:         planned.Needs(schedule.NewAddresses) || planned.Needs(faultspec.HiddenNames),
+		OnlyNodeLinks: planned.Script != nil,
+	}
+}
+
 // newDeployment returns the deployment of the run's plan.
 func (r *run) newDeployment() (*deploy.Deployment, error) {
+	plan, err := r.deploymentPlan()
+	if err != nil {
+		return nil, err
+	}
+	return deploy.New(plan, r.Active, r.progress, r.interruption), nil
+}
+
+func (r *run) deploymentPlan() (deploy.Plan, error) {
 	p := r.plan
 	installed := r.options.Installed
 	workload, err := p.makeWorkload()
 	if err != nil {
-		return nil, err
+		return deploy.Plan{}, err
 	}
 	if p.LibrarySnapshots != 0 {
 		r.Note("--library-snapshots has no effect on real processes, so lower the settings of the program itself")
@@ -97,7 +110,7 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 	if p.hasSystemFile() {
 		plan.Spec = new(*p.system.file)
 	}
-	return deploy.New(plan, r.Active, r.progress, r.interruption), nil
+	return plan, nil
 }
 
 // describe creates the cluster, asks the agents which faults they support, and removes the cluster again.
@@ -141,6 +154,19 @@ func (o RunOptions) withDeployment(
 func (o RunOptions) withOneDeployment(
 	ctx context.Context, plan resolvedPlan, use func(*run, *deploy.Deployment) error,
 ) error {
+	return o.withTemporaryRun(plan, func(r *run) error {
+		d, err := r.newDeployment()
+		if err != nil {
+			return err
+		}
+		err = use(r, d)
+		downErr := d.TakeDown(context.WithoutCancel(ctx))
+		return errors.Join(err, downErr, r.explainFailedStart(ctx))
+	})
+}
+
+// withTemporaryRun calls use with a run in a temporary directory, and removes that afterwards.
+func (o RunOptions) withTemporaryRun(plan resolvedPlan, use func(*run) error) error {
 	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
 	if err != nil {
 		return fmt.Errorf("create a temporary run directory: %w", err)
@@ -154,11 +180,5 @@ func (o RunOptions) withOneDeployment(
 	}
 	defer r.release()
 	defer func() { _ = r.Recorder.Close() }() // nobody reads this history
-	d, err := r.newDeployment()
-	if err != nil {
-		return err
-	}
-	err = use(r, d)
-	downErr := d.TakeDown(context.WithoutCancel(ctx))
-	return errors.Join(err, downErr, r.explainFailedStart(ctx))
+	return use(r)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -69,7 +70,7 @@ type RunResult struct {
 	seed uint64
 }
 
-// runner is a way to run a plan: with real processes, or as a program in virtual time.
+// runner is a way to run a plan: with real processes, in the simulator of Go programs, or under a supervisor.
 type runner interface {
 	// validate returns a [UsageError] for what a plan cannot have in this way.
 	validate(*resolvedPlan) error
@@ -81,10 +82,13 @@ type runner interface {
 }
 
 func (p *Plan) runner() runner {
-	if p.Cluster == virtual.Cluster {
-		return virtualTime{}
+	switch {
+	case p.Cluster != virtual.Cluster:
+		return realTime{}
+	case p.NeedsSupervisor():
+		return supervisedTime{}
 	}
-	return realTime{}
+	return virtualTime{}
 }
 
 // Run is like the function [Run]. If the run was judged but could not be saved, the result comes with the error.
@@ -210,6 +214,7 @@ type run struct {
 	code         statements.Profile // see [RunResult]
 	limits       trials.Limits      // that were known when the run began
 	failedStart  *failedStart       // nil unless the nodes did not start
+	inspection   *job.Inspection    // nil unless the run ends in a debugger
 }
 
 // open creates the directory of a run, with an empty history. The caller must call release.

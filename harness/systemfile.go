@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -108,7 +107,7 @@ func (p *Plan) takeReadyLimit() {
 // startAllowance returns what is added to the limits for serving after a fault, for a system file with ready-limit. A
 // real restart is healed once the node serves, but a simulated one once its process runs, which may be long before.
 func (p *resolvedPlan) startAllowance() time.Duration {
-	if p.system.file.ReadyLimit == 0 || p.Cluster != virtual.Cluster {
+	if p.system.file.ReadyLimit == 0 || !p.isSimulatedProgram() {
 		return 0
 	}
 	return p.ReadyLimit

@@ -164,7 +164,7 @@ func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
 
 func etcdOptions(p *Plan) etcd.Options {
 	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs}
-	if p.Cluster == virtual.Cluster { // otherwise no version means the one that is installed
+	if p.Cluster == virtual.Cluster && hasOwnProgram(p) { // otherwise no version means the one that is installed
 		options.Version = cmp.Or(p.SystemVersion, etcd.Release)
 	}
 	return options

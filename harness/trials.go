@@ -50,6 +50,13 @@ func withinLimits(attempt func() error) (isRepeated bool, err error) {
 
 // start starts the cluster of a run, and keeps what the trials need to know about that.
 func (r *run) start(ctx context.Context, d *deploy.Deployment, complete nemesis.Schedule) error {
+	err := d.Start(ctx, complete)
+	r.recordStart(complete, err == nil, isFailedStart(ctx, err))
+	return err
+}
+
+// recordStart keeps whether the cluster has started, or has failed to because of its nodes.
+func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed bool) {
 	if r.limits.CreatesData {
 		r.Note("the cluster starts only if the nodes create the directory `data` themselves, so they do: add " +
 			"`creates-data: true` to the system file, which saves the attempts")
@@ -58,18 +65,16 @@ func (r *run) start(ctx context.Context, d *deploy.Deployment, complete nemesis.
 		CreatesData: r.limits.CreatesData, Abilities: lists.Filter(trials.Abilities(), complete.Needs),
 		ReadyLimit: r.plan.ReadyLimit,
 	}
-	err := d.Start(ctx, complete)
 	switch {
-	case err == nil:
+	case hasStarted:
 		r.plan.startRecord().Started(setup)
-	case isFailedStart(ctx, err) && !complete.DisturbsStart(): // see controlStart
+	case haveNodesFailed && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
 		r.failedStart = &failedStart{
 			Failure: trials.Failure{Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil},
 			steps:   complete.PossibleSteps(),
 		}
 	}
-	return err
 }
 
 type failedStart struct {
@@ -112,14 +117,18 @@ func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result
 	defer trial.release()
 	defer trial.discard()
 	trial.limits.CreatesData = setup.CreatesData
+	prepared := nemesis.Schedule{Steps: lists.Filter(r.failedStart.steps, func(step schedule.Step) bool {
+		return slices.ContainsFunc(setup.Abilities, nemesis.Schedule{Steps: []schedule.Step{step}}.Needs)
+	})}
+	if plan.isSupervised() {
+		took, err := trial.startSupervised(ctx, prepared)
+		return trials.Result{Took: took, Err: err}, err == nil || isFailedStart(ctx, err)
+	}
 	d, err := trial.newDeployment()
 	if err != nil {
 		return result, false
 	}
 	defer func() { _ = d.TakeDown(context.WithoutCancel(ctx)) }() // checker clean removes what remains
-	prepared := nemesis.Schedule{Steps: lists.Filter(r.failedStart.steps, func(step schedule.Step) bool {
-		return slices.ContainsFunc(setup.Abilities, nemesis.Schedule{Steps: []schedule.Step{step}}.Needs)
-	})}
 	if _, err := d.Install(ctx, deploy.Needs{Disks: prepared.Needs(agent.Disks)}); err != nil {
 		return result, false
 	}

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -33,12 +32,10 @@ var wrappers = []string{"sh", "bash", "env", "go", "nice", "taskset"}
 
 // validate rejects what a program cannot do in virtual time.
 func (virtualTime) validate(p *resolvedPlan) error {
-	validateSource := p.validateVirtualAdapter
 	if p.hasSystemFile() {
-		validateSource = p.validateVirtualFile
-	}
-	if err := validateSource(); err != nil {
-		return err
+		if err := p.validateVirtualFile(); err != nil {
+			return err
+		}
 	}
 	switch {
 	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):
@@ -47,19 +44,6 @@ func (virtualTime) validate(p *resolvedPlan) error {
 		return InvalidValue("library-snapshots", p.LibrarySnapshots, "a number of entries, or 0")
 	case p.UpgradeTo != "":
 		return &UsageError{Reason: "upgrade-to cannot be simulated: use checker run"}
-	}
-	return nil
-}
-
-func (p *Plan) validateVirtualAdapter() error {
-	switch {
-	case !p.HasGoSource():
-		simulated := lists.Filter(Systems(), func(name string) bool { return (&Plan{System: name}).HasGoSource() })
-		return &UsageError{"system", p.System, "only a Go program without cgo runs in virtual time, and only if Capsize " +
-			"knows its source: use checker run or checker explore, a system file with the key package, or one of " +
-			strings.Join(simulated, ", ")}
-	case p.NodeBinary != "":
-		return InvalidValue("node-binary", p.NodeBinary, "none, because a simulation is built from the source")
 	}
 	return nil
 }
@@ -78,8 +62,6 @@ func (p *resolvedPlan) validateVirtualFile() error {
 	})
 	var reason string
 	switch {
-	case spec.Package == "":
-		reason = `the key package is missing: name the Go main package of a node, such as "package: ./cmd/node"`
 	case len(spec.Client.Program) > 0 && !virtual.HasPackage(spec, spec.Client.Program):
 		reason = virtual.NeedsPackage("client.program", spec.Client.Program)
 	case len(lacking) > 0:
@@ -144,6 +126,10 @@ func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string,
 	resolved, err := plan.resolve()
 	if err != nil {
 		return "", nil, err
+	}
+	if plan.NeedsSupervisor() {
+		return "", nil, &UsageError{Reason: "only a Go program whose source is known has a simulator that can be built " +
+			"for other machines: run the search on this machine, or with real processes"}
 	}
 	_, built, err := resolved.buildVirtual(ctx, o.Out)
 	if err != nil {

@@ -52,6 +52,9 @@ func (s *searchedSystem) virtualPlan() (harness.Plan, error) {
 	if simulated.SystemFile == "" && !simulated.HasGoSource() {
 		return simulated, errors.New("it has neither a system file nor Go source")
 	}
+	if s.plan.Cluster != virtual.Cluster && simulated.NeedsSupervisor() { // a machine may forbid ptrace
+		return simulated, errors.New("it is no Go program with the key package")
+	}
 	err := simulated.Validate()
 	return simulated, err
 }

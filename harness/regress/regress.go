@@ -140,7 +140,7 @@ func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, erro
 	plan.UpgradeTo = c.Plan.UpgradeTo
 	simulated := plan
 	simulated.Cluster = virtual.Cluster
-	if runtime.GOOS == "linux" && simulated.Validate() == nil {
+	if runtime.GOOS == "linux" && !simulated.NeedsSupervisor() && simulated.Validate() == nil {
 		plan = simulated
 	}
 	e.Plan, e.By = plan, c.By

@@ -194,7 +194,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
 	}
 	s := &search{plan: plan, virtual: facts.Virtual && facts.Program == nil, options: options, progress: progress}
-	s.seeded = facts.Virtual
+	s.seeded = facts.InVirtualTime()
 	s.run = s.runOnce
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
@@ -218,7 +218,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	if !s.virtual {
 		restoreRoles(faults.Steps, dir)
 	}
-	if !facts.Virtual && facts.Alarm != nil && s.script == nil {
+	if !s.seeded && facts.Alarm != nil && s.script == nil {
 		s.stopped = facts.Alarm.At
 	}
 	return s, Case{

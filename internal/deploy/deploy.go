@@ -73,6 +73,8 @@ type Hosts struct {
 	BasePort, ProbePort int
 	Image               string
 	KeepData            bool
+	// Directory has the hosts of a local cluster. If it is empty, they are in the run directory.
+	Directory string
 
 	SSHHosts                         []string
 	SSHKey, SSHKnownHosts, SSHConfig string

@@ -15,6 +15,9 @@ import (
 // that was killed too. So with secrets the hosts are in a private directory, and the run directory has only a link,
 // which checker clean follows. Data that the user wants to keep stays in the run directory.
 func (d *Deployment) makeHostsDir() (dir string, err error) {
+	if d.plan.Directory != "" {
+		return d.plan.Directory, nil
+	}
 	if !secrets.InUse() || d.plan.KeepData {
 		return d.record.Dir.Cluster(), nil
 	}

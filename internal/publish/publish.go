@@ -24,7 +24,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 	report := &reports.Run{
 		ID: f.ID, Started: r.History.Header.Started, Ended: f.Ended, Dir: string(r.Dir),
 		Command: rundir.Command(r.Dir, f),
-		Virtual: f.Virtual, Release: f.Release, Version: f.Version, Job: f.Job,
+		Virtual: f.InVirtualTime(), Release: f.Release, Version: f.Version, Job: f.Job,
 		Environment: environmentFields(f.Environment),
 		Verdict:     j.Verdict, Title: j.Title, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),

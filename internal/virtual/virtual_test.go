@@ -297,7 +297,6 @@ func TestWhatCannotBeSimulatedIsRejectedBeforeABuild(t *testing.T) {
 	const requests = "client: {get: {method: GET, path: /, answers: [{means: fail}]}, " +
 		"put: {method: PUT, path: /, answers: [{means: ok}]}}\n"
 	for text, want := range map[string]string{
-		"start: [./a]\n" + requests:                                             "the key package is missing",
 		"package: .\nstart: [/bin/sh, -c, a]\n" + requests:                      "not of /bin/sh",
 		"package: .\nstart: [./a]\nclient: {program: [b]}":                      "client.program is a child process",
 		"package: .\npackages: {b: ./b}\nstart: [./a]\nclient: {program: [b]}":  "",

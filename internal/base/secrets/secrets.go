@@ -201,6 +201,18 @@ func All() []string {
 	return slices.Sorted(maps.Values(resolved.values))
 }
 
+// Variables returns the names of the environment variables from which the secrets so far may have been read.
+func Variables() (names []string) {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	for text := range resolved.values {
+		if found := reference.FindStringSubmatch(text); found != nil {
+			names = append(names, variableOf(found[1], found[2]))
+		}
+	}
+	return names
+}
+
 // Files returns the secrets that were read from files, by path, for a child process that cannot read these files.
 func Files() map[string]string {
 	resolved.RLock()

@@ -85,7 +85,7 @@ type Facts struct {
 	Promises *Promises `json:"promises,omitempty"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.
 	GoTest *GoTest `json:"goTest,omitempty"`
-	// Program is set if the nodes were an unchanged Go program in virtual time.
+	// Program is set if the nodes were an unchanged program in virtual time.
 	Program *Program `json:"program,omitempty"`
 }
 
@@ -104,7 +104,14 @@ type Program struct {
 	HasMachines bool `json:"hasMachines,omitempty"`
 	// RealCluster is the cluster in Real. Runs of earlier releases do not have it.
 	RealCluster string `json:"realCluster,omitempty"`
+	// IsSupervised: it was a local run under a supervisor. It is judged as a local run, so Facts.Virtual is false.
+	IsSupervised bool `json:"supervised,omitempty"`
+	// Checksums has the SHA-256 of the files of a supervised system, by name.
+	Checksums map[string]string `json:"checksums,omitempty" mask:"-"`
 }
+
+// InVirtualTime reports whether the run was simulated or supervised, so that its seed repeats it.
+func (f *Facts) InVirtualTime() bool { return f.Virtual || f.Program != nil }
 
 // SetReal records how the plan of a run directory runs with real processes on a cluster.
 func (p *Program) SetReal(d Directory, cluster string) {
@@ -168,7 +175,7 @@ func LoadFacts(d Directory) (Facts, error) {
 
 // Command returns the command line that repeats the run in a directory.
 func Command(d Directory, f *Facts) string {
-	return cmp.Or(f.Command, PlanCommand(d.Plan(), f.Virtual))
+	return cmp.Or(f.Command, PlanCommand(d.Plan(), f.InVirtualTime()))
 }
 
 // PlanCommand returns the command line that runs the plan in a file, in real or in virtual time.

@@ -1,0 +1,64 @@
+// Supervised compares the speed of tests under the supervisor of virtual time with that of real processes:
+//
+//	go run ./ci/bench/supervised -seeds 10 CHECKER --system mine.yaml --nodes 3 --rate 50 --time-limit 6s
+//
+// It runs the same plan with each seed in both ways. A search runs enough tests side by side to fill the processors, so
+// the number of tests in a minute follows from their processor time.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"slices"
+	"strconv"
+	"time"
+)
+
+func main() {
+	seeds := flag.Int("seeds", 5, "number of tests in each way")
+	flag.Parse()
+	if flag.NArg() < 2 || *seeds < 1 {
+		log.Fatal("usage: supervised [-seeds N] CHECKER FLAGS-OF-CHECKER-RUN")
+	}
+	var real, supervised cost
+	for seed := 1; seed <= *seeds; seed++ {
+		command := slices.Concat(flag.Args()[:1], []string{"run", "--seed", strconv.Itoa(seed)}, flag.Args()[1:])
+		for cluster, total := range map[string]*cost{"local": &real, "virtual": &supervised} {
+			if err := total.add(command, cluster); err != nil {
+				log.Fatal(err)
+			}
+		}
+	}
+	real.print("real processes", *seeds)
+	supervised.print("supervised", *seeds)
+	fmt.Printf("the supervisor reaches %.2f of the real rate\n", real.processor.Seconds()/supervised.processor.Seconds())
+}
+
+// cost is the time of some tests.
+type cost struct{ processor, elapsed time.Duration }
+
+// add runs a test, which must be valid, because any other may end early.
+func (c *cost) add(command []string, cluster string) error {
+	runs, err := os.MkdirTemp("", "capsize-bench-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(runs) }() // what remains only takes space
+	test := exec.Command(command[0], slices.Concat(command[1:], []string{"--cluster", cluster, "--runs", runs})...)
+	began := time.Now()
+	if out, err := test.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", test, err, out)
+	}
+	c.elapsed += time.Since(began)
+	c.processor += test.ProcessState.UserTime() + test.ProcessState.SystemTime()
+	return nil
+}
+
+func (c *cost) print(name string, tests int) {
+	each := c.processor.Seconds() / float64(tests)
+	fmt.Printf("%-15s %.1f tests a minute on each processor; a test takes %.2f s of processor time, and lasts %.2f s\n",
+		name, 60/each, each, c.elapsed.Seconds()/float64(tests))
+}

@@ -1,0 +1,142 @@
+package e2e
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+)
+
+// supervisedRaft is a copy of the tutorial's Raft in Python, whose system file has no package.
+type supervisedRaft struct {
+	t   *testing.T
+	dir string
+}
+
+func newSupervisedRaft(t *testing.T) supervisedRaft {
+	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
+		t.Skip("the supervisor needs Linux on amd64")
+	}
+	if _, err := os.Stat("/usr/bin/python3"); err != nil {
+		t.Skip("python3 is not installed")
+	}
+	t.Parallel()
+	r := supervisedRaft{t, t.TempDir()}
+	if err := os.CopyFS(r.dir, os.DirFS("../../docs/examples/raft")); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func (r supervisedRaft) read(path string) []byte {
+	r.t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return text
+}
+
+func (r supervisedRaft) replace(name, old, with string) {
+	r.t.Helper()
+	path := filepath.Join(r.dir, name)
+	text := string(r.read(path))
+	if !strings.Contains(text, old) {
+		r.t.Fatalf("%s lacks %q", name, old)
+	}
+	if err := os.WriteFile(path, []byte(strings.Replace(text, old, with, 1)), 0o644); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// want runs the checker, demands an exit status and parts of its output, and returns the directory of its last run.
+func (r supervisedRaft) want(command string, status int, parts ...string) string {
+	r.t.Helper()
+	c := newChecker(r.t, strings.Fields(command)...)
+	c.Dir = r.dir
+	got := c.run(r.t)
+	out := strings.Join(strings.Fields(c.out.String()), " ")
+	if strings.Contains(out, "this machine cannot run programs under the supervisor") {
+		r.t.Skip(out)
+	}
+	for _, part := range parts {
+		if !strings.Contains(out, part) {
+			r.t.Errorf("the output of %s lacks %q", command, part)
+		}
+	}
+	if got != status || r.t.Failed() {
+		r.t.Fatalf("%s has the exit status %d, want %d:\n%s", command, got, status, &c.out)
+	}
+	return c.runDir(r.t)
+}
+
+// wantSameHistory repeats a run from its directory.
+func (r supervisedRaft) wantSameHistory(first, flags string, status int, parts ...string) string {
+	r.t.Helper()
+	again := r.want("simulate --config "+filepath.Join(first, "plan.yaml")+flags, status, parts...)
+	if again == first || !bytes.Equal(r.read(first+"/history.jsonl"), r.read(again+"/history.jsonl")) {
+		r.t.Errorf("the repetition in %s has not the history of %s", again, first)
+	}
+	return again
+}
+
+// failWithEarlyAcknowledgement returns a run in which the leader acknowledges writes before a majority has them.
+func (r supervisedRaft) failWithEarlyAcknowledgement() string {
+	r.t.Helper()
+	const appends = "        self.log.put(self.log.last() + 1, [[self.log.term, command]])\n"
+	r.replace("raft.py", appends, appends+"        if command[0] == 'PUT' and not command[3]:\n"+
+		"            self.flush()\n            return 200, {'revision': self.log.last()}\n")
+	return r.want("rules --system raft.yaml --cluster virtual --seed 1 commit-needs-majority", 1, "1 violated",
+		"a new process gave the same history")
+}
+
+func TestAFailureOfThePythonRaftRepeatsExactly(t *testing.T) {
+	testenv.Long(t)
+	r := newSupervisedRaft(t)
+	r.wantSameHistory(r.failWithEarlyAcknowledgement(), "", 1, "INVALID")
+}
+
+func TestASupervisedFailureIsStoppedForGdbAndNamesAChangedProgram(t *testing.T) {
+	testenv.Nightly(t)
+	if _, err := exec.LookPath("gdb"); err != nil {
+		t.Skip("gdb is not installed")
+	}
+	r := newSupervisedRaft(t)
+	failure := r.failWithEarlyAcknowledgement()
+	again := r.wantSameHistory(failure, " --debug --debug-node n2", 1, "where n2 stops for gdb")
+	if core := r.read(again + "/nodes/n2/core"); !bytes.Contains(core, []byte("--name=n2")) {
+		t.Errorf("the core file is not that of n2:\n%s", r.read(again+"/nodes/n2/stacks.txt"))
+	}
+	r.replace("raft.py", "import ", "# changed\nimport ")
+	r.want("simulate --config "+failure+"/plan.yaml", 1, "the checksum of raft.py differs")
+}
+
+func TestTheFaultsOfALocalClusterRepeatUnderTheSupervisor(t *testing.T) {
+	testenv.Nightly(t)
+	for _, faults := range []string{"partition,pause,kill", "clock", "disk", "kill-at,power-failure", "one-address"} {
+		t.Run(faults, func(t *testing.T) {
+			r := newSupervisedRaft(t)
+			if faults == "one-address" {
+				r.replace("raft.yaml", "\nfiles:", "\none-address: true\nfiles:")
+				faults = "partition"
+			}
+			first := r.want("run --system raft.yaml --cluster virtual --nodes 3 --seed 4 --rate 40 --min-ok 20 "+
+				"--time-limit 6s --nemesis-interval 1s --nemesis "+faults, 0, "took effect")
+			r.wantSameHistory(first, "", 0)
+		})
+	}
+}
+
+func TestACallThatTheSupervisorLacksAccusesNoProgram(t *testing.T) {
+	testenv.Long(t)
+	r := newSupervisedRaft(t)
+	const ioURingSetup = "__import__('ctypes').CDLL(None).syscall(425, 1, 0)"
+	r.replace("raft.py", "        self.log.put(self.log.last() + 1, [[self.log.term, command]])\n", "        "+ioURingSetup+"\n")
+	r.want("run --system raft.yaml --cluster virtual --nodes 1 --nemesis none --time-limit 1s", 3, "HARNESS FAILED",
+		"calls io_uring_setup", "real processes")
+}

@@ -1,0 +1,50 @@
+package harness
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/lockstep/job"
+)
+
+// errInspected ends a run whose node was handed to a debugger.
+var errInspected = errors.New("the run was ended for a debugger")
+
+// Inspect repeats a plan under the supervisor until the virtual wall clock shows a time. Then it stops all threads, and
+// runs a command with the terminal, such as gdb -p, to which it adds the process ID of a node. The node cannot continue
+// afterwards, and no run directory remains.
+func Inspect(ctx context.Context, plan Plan, at time.Time, node string, command []string) error {
+	if !plan.isSupervised() {
+		return &UsageError{Reason: "only a program that runs under the supervisor can be stopped at a given time"}
+	}
+	p, err := plan.resolveToRun()
+	if err != nil {
+		return err
+	}
+	p.applyDefaults()
+	if err := oneOf("node", node, p.nodeNames()); err != nil {
+		return err
+	}
+	planned, err := RunOptions{}.validateHere(p)
+	if err != nil {
+		return err
+	}
+	if err := p.resolveSecrets(); err != nil {
+		return err
+	}
+	defer secrets.BeginRun()()
+	return RunOptions{Out: os.Stderr}.withTemporaryRun(*p, func(r *run) error {
+		r.inspection = &job.Inspection{At: at, Directory: filepath.Join(job.Root, hostsName, node), Command: command}
+		switch err := (supervisedTime{}).execute(ctx, r, planned); {
+		case errors.Is(err, errInspected):
+			return nil
+		case err != nil:
+			return err
+		}
+		return errors.New("the test has ended before that time")
+	})
+}

@@ -1,0 +1,85 @@
+package rundir
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+)
+
+// checksumMark begins a comment in a saved plan. It is no key, because it does not configure the run.
+const checksumMark = "# sha256: "
+
+// knownChecksums has the checksums of files by their path, size and time, because a search asks in each test.
+var knownChecksums sync.Map
+
+// ChecksumsOf returns the checksums of files by the names that paths has for them. It leaves out what is no readable
+// file, because the run reports that better.
+func ChecksumsOf(paths map[string]string) map[string]string {
+	checksums := make(map[string]string)
+	for name, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		key := fmt.Sprint(path, " ", info.Size(), " ", info.ModTime().UnixNano())
+		checksum, isKnown := knownChecksums.Load(key)
+		if !isKnown {
+			checksum, err = checksumOf(path)
+			if err != nil {
+				continue
+			}
+			knownChecksums.Store(key, checksum)
+		}
+		checksums[name] = checksum.(string)
+	}
+	return checksums
+}
+
+func checksumOf(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	hash := sha256.New()
+	_, err = io.Copy(hash, file)
+	return fmt.Sprintf("%x", hash.Sum(nil)), err
+}
+
+// ChecksumLines returns the comments by which a plan names the programs that have run it.
+func ChecksumLines(checksums map[string]string) []byte {
+	var lines []byte
+	for _, name := range slices.Sorted(maps.Keys(checksums)) {
+		lines = fmt.Appendf(lines, "%s%s %+q\n", checksumMark, checksums[name], name)
+	}
+	return lines
+}
+
+// AddChecksums adds [ChecksumLines] to a saved plan.
+func AddChecksums(plan string, checksums map[string]string) error {
+	text, err := os.ReadFile(plan)
+	if err != nil {
+		return err
+	}
+	return WriteFile(plan, append(text, ChecksumLines(checksums)...))
+}
+
+// ChangedPrograms returns the names of the programs that had other checksums when a plan was saved.
+func ChangedPrograms(plan string, present map[string]string) (changed []string) {
+	text, _ := yamlfile.Read(plan) // a plan that cannot be read names no programs
+	for line := range strings.Lines(string(text)) {
+		var checksum, name string
+		_, err := fmt.Sscanf(line, checksumMark+"%s %q", &checksum, &name)
+		if err == nil && present[name] != checksum && !slices.Contains(changed, name) {
+			changed = append(changed, name)
+		}
+	}
+	return changed
+}
