@@ -137,6 +137,10 @@ func (c *Checker) finishCommits(leaderships []*leadership) {
 
 // finishClaim checks that a quorum had acknowledged a committed entry.
 func (c *Checker) finishClaim(r *leadership, k *claim) {
+	if c.wrongConf != "" {
+		c.undecide(CommitRule, c.wrongConf)
+		return
+	}
 	leader := c.nodes[r.node].name
 	c.checks[CommitRule]++
 	early := k.early && c.nodes[r.node].reportsProgress

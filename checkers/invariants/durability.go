@@ -113,11 +113,26 @@ func (c *Checker) bootVote(n *node, e *Event) {
 	case before != nil && e.Vote != before.candidate:
 		vote := c.event(before.source)
 		vote.Term, vote.Candidate = e.Term, before.candidate
-		c.violated(Durability, []Event{*e, vote},
-			"%s voted for %s in term %d, but lost the vote in a restart: its vote is %q.",
-			n.name, before.candidate, e.Term, e.Vote)
+		c.lostVote(n, e, vote, before)
 	case before == nil && e.Vote != "":
 		c.durableVote(n, e.Term, e.Vote, n.at(e))
+	}
+}
+
+// lostVote reports a start without the vote of its term, at the event that first shows the loss. Only that start proves
+// it, because a trace may omit the vote from a write that does not change it.
+func (c *Checker) lostVote(n *node, boot *Event, vote Event, b *ballot) {
+	switch {
+	case b.cleared != nil && boot.Vote == "":
+		c.violated(Durability, []Event{*b.cleared, vote},
+			"%s voted for %s in term %d, but then stored that term without a vote.", n.name, b.candidate, boot.Term)
+	case b.isPersisted:
+		c.violated(Durability, []Event{*boot, vote},
+			"%s voted for %s in term %d, but lost the vote in a restart: its vote is %q.",
+			n.name, b.candidate, boot.Term, boot.Vote)
+	default:
+		c.violated(Durability, []Event{*boot, vote},
+			"%s voted for %s in term %d, but no longer had that vote after a restart.", n.name, b.candidate, boot.Term)
 	}
 }
 
@@ -173,6 +188,14 @@ func (c *Checker) persist(n *node, e *Event) {
 	c.durableTerm(n, e)
 	if e.Vote != "" {
 		c.durableVote(n, e.Term, e.Vote, n.at(e))
+	}
+	switch b := c.ballots[nodeTerm{n.number, e.Term}]; {
+	case b == nil:
+	case e.Vote != "":
+		b.isPersisted = true
+		b.cleared = nil
+	case b.isPersisted && b.cleared == nil:
+		b.cleared = new(*e)
 	}
 	n.upTo, n.upToTerm = e.UpTo, e.UpToTerm
 	c.keepsAcknowledged(n, e)

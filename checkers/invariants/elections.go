@@ -19,6 +19,9 @@ type ballot struct {
 	// low is the lowest last position that the voter's log can have had when it decided.
 	low      Position
 	lowKnown bool
+	// isPersisted is true if a [Persist] event has had the vote. cleared is a later one of its term without any.
+	isPersisted bool
+	cleared     *Event
 }
 
 func (c *Checker) durableTerm(n *node, e *Event) {
@@ -239,6 +242,10 @@ func (c *Checker) finishElection(r *leadership) {
 	conf, name := r.event.Conf, r.event.Node
 	if conf == nil || len(conf.Voters) == 0 {
 		c.undecide(VoteQuorum, "the configuration in which "+name+" was elected is unknown")
+		return
+	}
+	if c.wrongConf != "" {
+		c.undecide(VoteQuorum, c.wrongConf)
 		return
 	}
 	// A node may lead until the change that takes its vote is committed (dissertation 4.2.2).

@@ -55,6 +55,8 @@ type Checker struct {
 	confs       map[uint64]confMark
 	due, next   demands         // to check at the next [Checker.Checkpoint], and at the one after it
 	voters      map[string]bool // members of the configurations of leaders
+	// wrongConf says why no quorum can be judged, after a node has reported another configuration than its log has.
+	wrongConf string
 
 	committed mark           // the highest index committed so far, in the order of Add
 	elected   []*leadership  // in the order of Add

@@ -106,6 +106,11 @@ func (c *Checker) confEntriesPersisted(n *node, e *Event) {
 
 func (c *Checker) confApply(n *node, e *Event) {
 	c.checks[Membership]++
+	if e.Logged != nil && !e.Conf.equal(e.Logged) {
+		c.violated(Membership, []Event{*e}, "%s reports the members %v after the change %d, which has requested %v.",
+			n.name, e.Conf, e.Index, e.Logged)
+		c.wrongConf = n.name + " has reported other members than a change has requested"
+	}
 	known, had := c.confs[e.Index]
 	switch {
 	case !had:

@@ -70,7 +70,7 @@ func field(t testing.TB, name, value string) any {
 		return fmt.Sprintf("%016x", word(value))
 	case "voters":
 		return strings.Split(value, ",")
-	case "conf", "old", "new":
+	case "conf", "old", "new", "logged":
 		value, learners, _ := strings.Cut(value, "+")
 		voters, outgoing, _ := strings.Cut(value, "|")
 		conf := map[string]any{"voters": strings.Split(voters, ",")}

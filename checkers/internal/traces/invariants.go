@@ -318,7 +318,10 @@ func judgeInvariants(e *check.InvariantsEvidence, ctx context.Context) check.Res
 	}
 	switch {
 	case len(r.Violations) > 0:
-		first := r.Violations[0]
+		// The title of the run is that of the earliest violation too.
+		first := slices.MinFunc(r.Violations, func(a, b invariants.Violation) int {
+			return cmp.Compare(timeOf(a), timeOf(b))
+		})
 		result.Verdict, result.Group = check.Invalid, first.Group
 		result.Summary = fmt.Sprintf("%s%s, %s: %s", check.InGroup(first.Group), first.Invariant, first.Name,
 			first.Explanation)

@@ -3,10 +3,11 @@
 package main
 
 import (
-	"google.golang.org/protobuf/proto"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 )
 
 // The library's message types. Up to v3.6 they were values with other methods: protobuf36.go has the same
@@ -76,6 +77,15 @@ func changeOf(e entry) (change raftpb.ConfChangeI, context []byte, err error) {
 }
 
 // changeTo returns the change to propose.
+// stepsOf returns what a change requests for each member. If it names a member twice, the last step counts.
+func stepsOf(change raftpb.ConfChangeI) (steps []step) {
+	for _, s := range change.AsV2().Changes {
+		next := step{s.GetType(), s.GetNodeId()}
+		steps = append(slices.DeleteFunc(steps, func(earlier step) bool { return earlier.id == next.id }), next)
+	}
+	return steps
+}
+
 func changeTo(steps []step, transition raftpb.ConfChangeTransition, context []byte) raftpb.ConfChangeI {
 	change := &raftpb.ConfChangeV2{Context: context}
 	if transition != transitions["auto"] {

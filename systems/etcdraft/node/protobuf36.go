@@ -3,6 +3,8 @@
 package main
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -69,6 +71,15 @@ func changeOf(e entry) (change raftpb.ConfChangeI, context []byte, err error) {
 	v2 := new(raftpb.ConfChangeV2)
 	err = v2.Unmarshal(e.Data)
 	return v2, v2.Context, err
+}
+
+// stepsOf returns what a change requests for each member. If it names a member twice, the last step counts.
+func stepsOf(change raftpb.ConfChangeI) (steps []step) {
+	for _, s := range change.AsV2().Changes {
+		next := step{s.Type, s.NodeID}
+		steps = append(slices.DeleteFunc(steps, func(earlier step) bool { return earlier.id == next.id }), next)
+	}
+	return steps
 }
 
 func changeTo(steps []step, transition raftpb.ConfChangeTransition, context []byte) raftpb.ConfChangeI {

@@ -42,6 +42,7 @@ type event struct {
 	Role      string    `json:"role,omitempty"`
 	Conf      *conf     `json:"conf,omitempty"`
 	Old       *conf     `json:"old,omitempty"`
+	Logged    *conf     `json:"logged,omitempty"`
 	Voters    []string  `json:"voters,omitempty"`
 	ID        uint64    `json:"id,omitempty"`
 	Peer      string    `json:"peer,omitempty"`

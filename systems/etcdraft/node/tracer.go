@@ -244,8 +244,37 @@ func (t *tracer) applied(e entry, conf *conf) {
 	index := indexOf(e)
 	t.file.add(event{Ev: "apply", Index: index, Term: entryTerm(e), Hash: digits(t.hash(index))})
 	if conf != nil {
-		t.file.add(event{Ev: "confApply", Index: index, Conf: conf.after(index)})
+		t.file.add(event{Ev: "confApply", Index: index, Conf: conf.after(index), Logged: conf.correctedBy(e)})
 	}
+}
+
+// correctedBy returns the configuration with the votes that the change in an entry has requested, or nil if it has
+// those already. The checks of quorums depend on the members that the library returns, so these need a check too.
+func (c conf) correctedBy(e entry) *conf {
+	change, _, err := changeOf(e)
+	if err != nil { // The node has not applied such an entry.
+		return nil
+	}
+	isCorrect := true
+	for _, s := range stepsOf(change) {
+		name := member(s.id)
+		isName := func(other string) bool { return other == name }
+		if slices.Contains(c.Voters, name) == (s.kind == raftpb.ConfChangeAddNode) {
+			continue
+		}
+		isCorrect = false
+		c.Voters = slices.DeleteFunc(slices.Clone(c.Voters), isName)
+		c.Learners = slices.DeleteFunc(slices.Clone(c.Learners), isName)
+		if s.kind == raftpb.ConfChangeAddNode {
+			c.Voters = append(c.Voters, name)
+		} else if s.kind == raftpb.ConfChangeAddLearnerNode {
+			c.Learners = append(c.Learners, name)
+		}
+	}
+	if isCorrect {
+		return nil
+	}
+	return &c
 }
 
 // after returns the configuration that the log has after an entry. The first entries add one voter each. Bootstrap
