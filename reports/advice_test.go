@@ -21,14 +21,14 @@ func TestAdviceNeedsMoreThanAnEventThatWasNearInTime(t *testing.T) {
 			committed + "300 isolate n1; 900 leads n3 2; 910 acknowledges n3 2 920; " + n3Misses, "a read waits", ownTerm,
 		},
 		"it misses its own write": {
-			"800 leads n3 2; 900 acknowledges n3 1 920; " + n3Misses, "that the same node had acknowledged", ownTerm,
+			"800 leads n3 2; 900 acknowledges n3 1 920; " + n3Misses, "which n3 had acknowledged", ownTerm,
 		},
 		"a paused leader": {
 			"100 leads n3 2; 200 pause n3 940; 700 acknowledges n2 1 720; " + n3Misses, "outlast a pause", ownTerm,
 		},
 		"a paused follower": {
 			"100 follows n3 1; 200 pause n3 940; 700 acknowledges n1 1 720; " + n3Misses,
-			"the follower n3 answered a read without a write that the leader n1 had acknowledged", "lease",
+			"The last status of n3 before 0.950 s was follower", "lease",
 		},
 		"no follower stored the write":  {seenOnN1 + n2Wins, majority, "compacted"},
 		"a snapshot may hide it":        {seenOnN1 + "230 taken n3; " + n2Wins, "compacted log", majority},

@@ -35,7 +35,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		},
 		"a snapshot before the write has no part in its loss": {
 			"50 installed n2; " + committed + "300 isolate n1; 900 leads n2 2" + missedByN2,
-			"Lost write of key k7000001", "n2 is elected", "how voters compare logs",
+			"Lost write of key k7000001", "n2 is first seen as the leader", "how voters compare logs",
 		},
 		"a deposed leader has once installed a snapshot": {
 			"100 isolate n1; 600 leads n2 2; 700 acknowledges n2 1 720; 750 sent n1; 800 misses n1 1 810",

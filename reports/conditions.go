@@ -64,7 +64,7 @@ func (r *Run) testedRule() []Field {
 	for _, result := range r.Results {
 		table, isTable := result.Evidence.(*checkers.Table)
 		if isTable && result.Checker == "script" && table.Text != "" {
-			return []Field{{"script", `the one for the rule "` + strings.TrimSuffix(table.Text, ".") + `" was running`}}
+			return []Field{{"script", `the one that tests "` + strings.TrimSuffix(table.Text, ".") + `" was running`}}
 		}
 	}
 	return nil

@@ -194,8 +194,8 @@ func TestAFailureSaysWhichScriptWasRunning(t *testing.T) {
 	r := invalidRun(100)
 	lacks(t, written(t, WriteHTML, r), "Script:")
 	r.Results = append(r.Results, checkers.Result{Checker: "script", Verdict: checkers.Valid, Evidence: &checkers.Table{Text: "A node votes once"}})
-	wants(t, written(t, WriteHTML, r), "Script:</strong> the one for the rule &#34;A node votes once&#34; was running.")
-	wants(t, written(t, plainText, r), `script   the one for the rule "A node votes once" was running`)
+	wants(t, written(t, WriteHTML, r), "Script:</strong> the one that tests &#34;A node votes once&#34; was running.")
+	wants(t, written(t, plainText, r), `script   the one that tests "A node votes once" was running`)
 }
 
 func TestAShortenedExitKeepsItsFirstError(t *testing.T) {

@@ -156,6 +156,7 @@ type excerptScope struct {
 	events   []happening           // the events of the proof
 	faults   []faultView
 	crash    *crash // which the page shows elsewhere; nil: none
+	isStall  bool   // the excerpts must cover all of the time from from to to
 }
 
 // around returns the excerpts of a failure, in which its operations and events are marked. They begin at the fault or

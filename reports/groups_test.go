@@ -112,7 +112,7 @@ func TestTheCauseIsFoundInTheGroupOfTheViolation(t *testing.T) {
 	want := r.Cause()
 	r = groupsRun(r, 4)
 	r.Results[0].Group = "3"
-	if got := r.Cause(); got != want || !strings.Contains(got.Text, "had got as the leader of term 3") {
+	if got := r.Cause(); got.Text != want.Text || !strings.Contains(got.Text, "was leader in term 3") {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 	r.Results[0].Group = "1" // in which n1 was a follower

@@ -52,6 +52,10 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 		s.Situation.SplitAt(&checkers.Run{History: history}, at)
 	}
 	scope := excerptScope{from: at - maxExcerpt, to: at, group: group, faults: d.Faults, crash: s.Crash}
+	if stall, isStall := d.wholeStall(d.firstFinding(&s.result)); isStall {
+		scope.from, scope.to, scope.isStall = stall.from, min(stall.to, d.end()), true
+		s.Tables = append(viewTables(files.stallTables(stall)), s.Tables...)
+	}
 	if s.BelowCrash {
 		scope.crash = d.Crash
 	}
@@ -106,7 +110,7 @@ func (r *Run) backgroundOf(e *histories.Event) []happening {
 		}
 		return []happening{happeningAt("nemesis", e.Time, safeLine(text, 50), false)}
 	case e.Status != nil && e.Status.Up && e.Status.Role == "leader":
-		return []happening{happeningAt(e.Node, e.Time, "leads"+histories.InTerm(" term %d", e.Status.Term), false)}
+		return []happening{happeningAt(e.Node, e.Time, "is seen to lead"+histories.InTerm(" term %d", e.Status.Term), false)}
 	}
 	return nil
 }

@@ -7,42 +7,73 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/crashes"
-	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
-// logQuote is a line of a node's log that explains a failure, with the words that introduce it.
+// logQuote is a line of a node's log that explains a failure, with the words that introduce it. Line is empty if
+// Lead counts messages instead.
 type logQuote struct{ Lead, Line string }
 
-func (q logQuote) String() string { return q.Lead + ": " + q.Line }
+func (q logQuote) String() string {
+	if q.Line == "" {
+		return q.Lead + "."
+	}
+	return q.Lead + ": " + q.Line
+}
 
 const (
 	maxQuotes      = 2
 	maxQuoteLength = 300
 	searchedBytes  = 2 << 20 // of each log
-	// minRepeats is how often an error must occur during an outage to count as repeated.
+	// minRepeats is how often a line must occur during an outage to count as repeated.
 	minRepeats = 10
 )
 
-// logQuotes returns what the logs say about the failure of a masked run: what a node that crashed at its start had
-// restored, or the errors that nodes repeated during an outage.
+// logQuotes returns what the files of the nodes say about the failure of a masked run: the exceptions that nodes have
+// survived, what a node that crashed at its start had restored, and what the nodes repeated during a stall.
 func (r *Run) logQuotes() []logQuote {
 	if r.Verdict != string(checkers.Invalid) {
 		return nil
 	}
+	quotes := r.survivedExceptions()
 	f := r.firstFinding(r.deciding())
-	if f.Exit == nil && f.Class != checkers.ClassLiveness {
-		return nil
+	stall, isStall := r.wholeStall(f)
+	if f.Exit == nil && !isStall {
+		return quotes
 	}
 	files := newNodeFiles(r)
 	defer files.close()
 	if f.Exit != nil {
-		return files.restoredBefore(*f.Exit)
+		return append(quotes, files.restoredBefore(*f.Exit)...)
 	}
-	return files.repeatedErrors(f.From, f.To)
+	return slices.Concat(quotes, files.repeatedLines(stall), files.stallMessages(stall))
+}
+
+// survivedExceptions quotes the first exception in the log of each node, unless its process has exited with it. No
+// verdict depends on such an exception, but it may have ended the thread that runs Raft.
+func (r *Run) survivedExceptions() (quotes []logQuote) {
+	for _, node := range r.Nodes {
+		found, number := r.logOf(node).FirstException()
+		endsProcess := func(e histories.Event) bool {
+			hasMessage := func(line string) bool { return strings.Contains(line, found.Message) }
+			return e.Node == node && e.Exit != nil && slices.ContainsFunc(e.Exit.Tail, hasMessage)
+		}
+		if found.Message == "" || slices.ContainsFunc(r.History, endsProcess) {
+			continue
+		}
+		quote := logQuote{Line: safeLine(found.Message, maxQuoteLength)}
+		if place := safeLine(found.Frame.String(), maxQuoteLength); place != "" {
+			quote.Line += ", at " + place
+		}
+		quote.Lead = fmt.Sprintf("%s logged an exception in line %d of its log", node, number)
+		if !slices.ContainsFunc(quotes, func(other logQuote) bool { return other.Line == quote.Line }) {
+			quotes = append(quotes, quote)
+		}
+	}
+	return quotes[:min(len(quotes), maxQuotes)]
 }
 
 // linesBetween returns the lines that a node has logged in a period, or the last of them if they are many.
@@ -77,50 +108,6 @@ func (f *nodeFiles) restoredBefore(end checkers.ProcessEnd) []logQuote {
 	})
 }
 
-// unreachable matches the errors that only follow from a peer that is down or cut off.
-var unreachable = lazy.Compile(`(?i)connection (refused|reset)|i/o timeout|no route to|unreachable|\bdial\b`)
-
-// repetition is a kind of line in the log of one node.
-type repetition struct {
-	node, kind  string
-	first, last excerpt.Line
-	count       int
-}
-
-// repeatedErrors returns the errors that nodes have logged most often in a period. Lines that differ only in their
-// numbers count as one error.
-func (f *nodeFiles) repeatedErrors(from, to time.Duration) (quotes []logQuote) {
-	var all []*repetition
-	for _, node := range f.run.Nodes {
-		byKind := make(map[string]*repetition)
-		for _, line := range f.linesBetween(node, from, to) {
-			kind := strings.Join(loglines.Words(line.Text), " ")
-			seen, isKnown := byKind[kind]
-			if !isKnown && crashes.IsError(line.Text) && !unreachable.MatchString(line.Text) {
-				seen = &repetition{node: node, kind: kind, first: line}
-				all = append(all, seen)
-			}
-			byKind[kind] = seen
-			if seen != nil {
-				seen.last = line
-				seen.count++
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b *repetition) int { return b.count - a.count })
-	isQuoted := make(map[string]bool)
-	for _, seen := range all {
-		if seen.count < minRepeats || isQuoted[seen.kind] || len(quotes) == maxQuotes {
-			continue
-		}
-		isQuoted[seen.kind] = true
-		lead := fmt.Sprintf("From %s to %s, %s logged %s like", clock(seen.first.At), clock(seen.last.At), seen.node,
-			plural(seen.count, "line"))
-		quotes = append(quotes, logQuote{lead, quoteOf(seen.last)})
-	}
-	return quotes
-}
-
 // QuotedLines returns the output of the nodes that the report of an invalid run shows as evidence: that of a crash,
 // with its stack, and single lines of the logs.
 func (r *Run) QuotedLines() (lines []string) {
@@ -129,7 +116,9 @@ func (r *Run) QuotedLines() (lines []string) {
 		lines = crash.texts()
 	}
 	for _, quote := range r.logQuotes() {
-		lines = append(lines, quote.Line)
+		if quote.Line != "" {
+			lines = append(lines, quote.Line)
+		}
 	}
 	for _, event := range r.Shared {
 		lines = append(lines, event.Line)

@@ -55,6 +55,9 @@ func (s excerptScope) origin(elections []election) time.Duration {
 	if s.crash != nil && s.crash.stop != nil {
 		return s.crash.stop.Inject
 	}
+	if s.isStall {
+		return max(0, s.from-campaignTime)
+	}
 	origin := s.to
 	latest := s.to // for the effect of the fault
 	for _, e := range elections {
@@ -107,7 +110,7 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 	}
 	for _, e := range elections {
 		if e.at >= from {
-			add("election", e.at, e.node+" leads"+histories.InTerm(" term %d", e.term))
+			add("election", e.at, e.node+" is seen to lead"+histories.InTerm(" term %d", e.term))
 		}
 	}
 	if s.crash != nil {

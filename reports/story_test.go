@@ -167,43 +167,39 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 	}{
 		"a leader commits alone": {
 			stranded + "200 acknowledges n1 1 220" + missedByN2, evidence.CommitWithoutMajority,
-			"Only n1 stored the write of k7000001 in term 1 at 0.210 s. n1 acknowledged it in term 1 at 0.220 s", "stored only on n1",
+			"n1 stored the write of k7000001 at 0.210 s. n1 acknowledged it at 0.220 s, although", "stored only on n1",
 		},
 		"it has led before": {
 			"20 isolate n1; 30 accepts n1 2 90; 50 isolate nobody; 60 leads n1 3; 100 isolate n1; 200 acknowledges n1 1 220; " +
-				"210 stored n1 1; 600 leads n2 4" + missedByN2, evidence.StaleMatchIndex, "also led term 1", "n1 acknowledges",
+				"210 stored n1 1; 600 leads n2 4" + missedByN2, evidence.StaleMatchIndex, "never acknowledged while it was cut off", "n1 acknowledges",
 		},
 		"a request outlives its leader": {
 			stranded + "200 acknowledges n1 1 820; 800 isolate nobody; 810 gone n1 1" + missedByN2, evidence.OverwrittenRequest,
-			"n2 took over in term 2", "All nodes are connected. n1 acknowledges",
+			"n2 was first seen as the leader of term 2 at 0.600 s", "All nodes are connected. n1 acknowledges",
 		},
 		"its entry had been replaced": {
 			stranded + "200 acknowledges n1 1 820; 700 acknowledges n2 2 720; 800 isolate nobody; 810 stored n1 2" + missedByN2,
-			evidence.OverwrittenRequest, "n2 took over in term 2", "n1 acknowledges",
+			evidence.OverwrittenRequest, "n2 was first seen as the leader of term 2 at 0.600 s", "n1 acknowledges",
 		},
 		"its entry was still there": {
 			stranded + "200 acknowledges n1 1 820; 700 acknowledges n2 2 720; 800 isolate nobody; 900 stored n1 2" + missedByN2,
 			evidence.NotApplied, "its own uncommitted entry", "n1 acknowledges",
 		},
-		"figure 8": {figure8 + missedByN2, evidence.OldEntryCounted, "and n3 at 1.100 s", "n1 returns the write to a read"},
+		"figure 8": {figure8 + missedByN2, evidence.OldEntryCounted, "and n3 at 1.100 s", "n1 answers a read that shows the write"},
 		"figure 8, but an entry of the new term was committed": {
-			figure8 + "; 1110 acknowledges n1 2 1150" + missedByN2, evidence.OutdatedLeader, "term 4 without it", "n2 is elected",
+			figure8 + "; 1110 acknowledges n1 2 1150" + missedByN2, evidence.OutdatedLeader, "term 4 without the write", "n2 is first seen",
 		},
 		"a vote for an older log": {
 			committed + "300 isolate n1; 900 leads n2 2; 890 gone n3 1" + missedByN2, evidence.OutdatedLeader,
-			"n2 was elected in term 2 without it", "n1 is cut off. n2 is elected in term 2 without the write",
+			"the leader of term 2 without the write", "n1 is cut off. n2 is first seen as the leader of term 2 without the write",
 		},
 		"a voter follows the old leader": {
 			"50 isolate n1; 90 leads n2 2; " + committed + "300 isolate n1; 900 leads n2 3" + missedByN2, evidence.OldLeaderAccepted,
-			"n2 had already won term 2", "n3 accepts a write of the leader of an old term",
-		},
-		"a second leader that no poll shows": {
-			"30 follows n1 2; 50 leads n2 2; 120 kill n3 150; " + committed + "900 leads n2 3" + missedByN2, evidence.ForgottenVote,
-			"n3 restarted after its crash", "has a second leader",
+			"leader in term 1. n2 was first seen as the leader of term 2", "n3 stores the write",
 		},
 		"no fsync": {
 			committed + "230 power-failure n3 400; 240 gone n3 1; 300 isolate n1; 900 leads n2 2" + missedByN2, evidence.Unsynced,
-			"n3 lost it in the power failure at 0.230 s", "The power of n3 fails",
+			"files of n3 at 0.240 s. n3 had a power failure at 0.230 s", "The power of n3 fails",
 		},
 		"a snapshot without fsync": {
 			committed + "215 synced n3 1; 230 power-failure n3 400; 240 gone n3 1; 900 leads n2 2" + missedByN2,
@@ -215,19 +211,19 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a follower truncates": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 300 gone n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
-			evidence.EntryRemoved, "n2 removed it", "n2 removes the write",
+			evidence.EntryRemoved, "disappeared from the files of n2", "n2 removes the write",
 		},
 		"it truncates a log that only grows": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
-			evidence.EntryRemoved, "no conflicting entries", "although its files contain it",
+			evidence.EntryRemoved, "n2 has it in its files", "although its files contain it",
 		},
 		"a follower commits its tail": {
 			tailOfN2 + "600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2, evidence.NotApplied,
-			"uncommitted writes of term 2 instead.", "although its files contain it",
+			"may have applied them instead.", "although its files contain it",
 		},
 		"a leader has committed its tail": {
 			tailOfN2 + "40 isolate n1; 200 leads n2 3; 250 isolate n2; 600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2,
-			evidence.OldEntryCounted, "when it led again in term 3", "although its files contain it",
+			evidence.OldEntryCounted, "instead. n2 was first seen as the leader of term 3", "although its files contain it",
 		},
 	} {
 		r := execute(t, c.statements)
@@ -249,7 +245,7 @@ func TestALatePollGivesNoCopyToANodeThatWasCutOff(t *testing.T) {
 		changes[1].After = 205 * time.Millisecond
 		changes[1].By += 20 * time.Millisecond
 	}
-	if c := r.Cause(); !strings.HasPrefix(c.Text, "n1 and n3 stored the write of k7000001 in term 1 at 0.220 s. ") {
+	if c := r.Cause(); !strings.HasPrefix(c.Text, "n1 stored the write of k7000001 at 0.210 s, and n3 between 0.205 s and 0.230 s. ") {
 		t.Errorf("the cause is %+v", c)
 	}
 }
@@ -263,7 +259,7 @@ func TestWithoutTheFilesACauseClaimsOnlyWhatTheLinksShow(t *testing.T) {
 		r := execute(t, statements+missedByN2)
 		r.Keys = nil
 		c := r.Cause()
-		if c.Mechanism != want || !strings.HasPrefix(c.Certainty, "possible") || strings.Contains(c.Text, "stored") {
+		if c.Mechanism != want || strings.HasPrefix(c.Certainty, "possible") != (want != "") || strings.Contains(c.Text, "stored") {
 			t.Errorf("%s: %+v", statements, c)
 		}
 		lacks(t, written(t, WriteHTML, r), `class="copy`)
@@ -290,7 +286,7 @@ func TestTwoLeadersAreAForgottenVoteOnlyAfterARestart(t *testing.T) {
 	} {
 		r := execute(t, "500 leads n1 2; 900 leads n2 2; "+between)
 		steps := r.failureStory().Steps
-		if r.Cause().Mechanism != want || len(steps) == 0 || steps[len(steps)-1].Text != "n2 is elected in term 2 too." {
+		if r.Cause().Mechanism != want || len(steps) == 0 || steps[len(steps)-1].Text != "n2 is first seen as the leader of term 2 too." {
 			t.Errorf("%s: %+v\n%+v", between, r.Cause(), steps)
 		}
 	}
@@ -334,7 +330,7 @@ func TestThePanelsShowRolesLinksAndCopies(t *testing.T) {
 		got = append(got, strings.Join(nodes, ",")+" "+[]string{"n1-n2", "n1-n3", "n2-n3"}[connected])
 	}
 	want := []string{
-		"l1*,, n2-n3", "l1*,l2, n2-n3", "l3*,l2, n1-n3", "l3*,l2,* n1-n3", "l3*,l4,* n2-n3", "l3*,l4,* n2-n3",
+		"l1,, n2-n3", "l1*,l2, n2-n3", "l3*,l2, n1-n3", "l3*,l2,* n1-n3", "l3*,l4,* n2-n3", "l3*,l4,* n2-n3",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("the panels are %q, want %q", got, want)

@@ -46,7 +46,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 		if i == 0 {
 			b.WriteString("\nWhat happened:\n\n")
 		}
-		fmt.Fprintf(&b, "%d. At %s: %s\n", i+1, clock(step.At), markdown(step.Text, 500))
+		fmt.Fprintf(&b, "%d. At %s: %s\n", i+1, clock(step.At), markdown(step.Text, 2000))
 	}
 	if since := r.Past.since(); since != "" {
 		fmt.Fprintf(&b, "\nThe test is %s.\n", since)

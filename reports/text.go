@@ -212,7 +212,11 @@ func (t *terminal) setup(r *Run) {
 // explanation writes what the logs say about a violation, its likely cause, its conditions and its story.
 func (t *terminal) explanation(r *Run, steps []story.Step) {
 	for _, quote := range r.logQuotes() {
-		t.item("log", quote.Lead+":\n"+quote.Line)
+		if quote.Line == "" {
+			t.sentences("sent", quote.String())
+		} else {
+			t.item("log", quote.Lead+":\n"+quote.Line)
+		}
 	}
 	if c := r.causeBelowHeadline(); c.Text != "" {
 		degree := strings.FieldsFunc(c.Certainty, func(r rune) bool { return !unicode.IsLetter(r) })[0]
@@ -234,9 +238,9 @@ func (t *terminal) explanation(r *Run, steps []story.Step) {
 		if step.IsWrong {
 			mark = "✗"
 		}
-		text := safeLine(step.Text, maxLine)
-		if step.IsShared { // its line of a log comes last, and must not be cut off
-			text = strings.Join(breakLines(safeLine(step.Text, 2*maxLine)), "\n"+strings.Repeat(" ", width+3))
+		text := safeLine(step.Text, 4*maxLine)
+		if len(text) > maxLine {
+			text = strings.Join(breakLines(text), "\n"+strings.Repeat(" ", width+3))
 		}
 		return fmt.Sprintf("%*s %s %s", width, clock(step.At), mark, text)
 	}))

@@ -105,11 +105,14 @@ func (p *Plan) lackFor(rule rules.Rule) string {
 }
 
 // reachIn returns how far the script of the plan has come, if it has one.
-func (p *Plan) reachIn(history []histories.Event) *rules.Reach {
+func (p *Plan) reachIn(history []histories.Event, hasFailed bool) *rules.Reach {
 	if !p.Rules {
 		return nil
 	}
 	rule, _ := rules.Named(p.Schedule.Script.Rule)
+	if hasFailed {
+		return new(rule.ReachAt(history, histories.Forever, true))
+	}
 	return new(rule.ReachIn(history))
 }
 
@@ -151,7 +154,11 @@ func (s *searching) failRule(failure message) {
 	list := s.plan.checklist
 	rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
 	result := checklist.Violated
-	if failure.Identity.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Identity.Kind}) {
+	switch {
+	case failure.Reach != nil && failure.Reach.Why != "":
+		result = checklist.NotReached
+		s.t.Log("the run failed outside the situation of this rule: " + failure.Reach.Why)
+	case failure.Identity.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Identity.Kind}):
 		result = checklist.NotReached
 		s.t.Log("the script of this rule was running, but the failure need not contradict the rule")
 	}

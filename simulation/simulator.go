@@ -168,9 +168,9 @@ func failsWithin(runs int, try func() message) bool {
 func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	m := message{
 		Seed: one.Seed, Runs: 1, Faults: one.Schedule.Steps, Done: true, Virtual: one.Virtual,
-		Operations: one.operations(), decision: one.judge(t.Context(), plan), Reach: plan.reachIn(one.History),
-		Served: one.served(),
+		Operations: one.operations(), decision: one.judge(t.Context(), plan), Served: one.served(),
 	}
+	m.Reach = plan.reachIn(one.History, m.Failed)
 	if one.Swapless && m.Test != nil && !plan.Rules {
 		m.Test.Caveats = append(m.Test.Caveats, "the server has no method CompareAndSwap, so clients only read and write")
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -24,13 +25,17 @@ type scriptFailure struct {
 
 // inspectFailure returns what the run of a failure says about the rules.
 func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
+	cause := o.Run.Cause()
 	f := scriptFailure{Failure: rules.Failure{
 		Rule:      failure.Rule,
 		Symptom:   failure.Kind,
 		Exit:      failure.Cause,
-		Mechanism: o.Run.Cause().Mechanism,
+		Mechanism: cause.Mechanism,
 	}}
 	at := trial.ViolationTime(o)
+	if cause.Checker == new(checkers.Invariants).Name() { // A trace shows the damage before any client can.
+		at = min(at, cause.At)
+	}
 	history := o.Run.History
 	f.Circumstances = rules.CircumstancesAt(history, at)
 	rule, hasRule := rules.Named(failure.Rule)

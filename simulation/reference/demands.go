@@ -204,7 +204,7 @@ func (w *walk) demandCatchUp(h *host) {
 		})
 	}
 	w.demand(demand{
-		kind: probe.IdleCatchUp, node: h.name, what: "its reads time out",
+		kind: probe.IdleRead, node: h.name, what: "its reads time out",
 		isOwed: follows, try: try, isMet: func() bool { return answered },
 	})
 }

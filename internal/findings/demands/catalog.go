@@ -263,6 +263,15 @@ var catalog = []Demand{
 	},
 	// internal/run/disturb
 	{
+		Key:     "learner-read",
+		Checker: Progress,
+		Class:   Liveness,
+		Met:     "the learner NODE served a read",
+		Unmet:   "the learner NODE serves no read",
+		Excuses: NeedsEveryNode,
+	},
+	// internal/run/disturb
+	{
 		Key:     "transfer-ends",
 		Checker: Progress,
 		Class:   Liveness,
@@ -322,6 +331,15 @@ var catalog = []Demand{
 		Class:   Liveness,
 		Met:     "NODE caught up without further writes",
 		Unmet:   "the node NODE does not catch up in an idle cluster",
+		Excuses: NeedsEveryNode,
+	},
+	// internal/run/probe
+	{
+		Key:     "idle-read",
+		Checker: Progress,
+		Class:   Liveness,
+		Met:     "NODE served a read without further writes",
+		Unmet:   "the node NODE serves no read in an idle cluster",
 		Excuses: NeedsEveryNode,
 	},
 	// simulation/reference

@@ -3,7 +3,6 @@ package causes
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -73,17 +73,18 @@ func (r *Run) failedWrite() Cause {
 	}
 	value, _ := written(write)
 	c := Cause{
-		Text: fmt.Sprintf("%s reported a definite failure for the operation that writes %d, but %s returned that value.",
-			checkers.NodeOf(write), value, checkers.NodeOf(v.Core[reader])),
 		Certainty: "proven by the history: no other operation wrote that value",
 		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
 		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite, Node: write.Node,
 	}
+	denied, returned := statement.Answer(write), statement.Answer(v.Core[reader])
+	said := statement.New(denied, checkers.NodeOf(write), fmt.Sprintf("said that the write of %d had failed", value))
+	c = c.saying(said.And(returned, ", but "+checkers.NodeOf(v.Core[reader])+" returned that value"))
 	switch redirects := r.redirectsOf(write); {
 	case len(redirects) > 0:
 		describe := func(a histories.Attempt) string { return fmt.Sprintf("%s (%.80s)", a.Node, a.Error) }
-		c.Text = fmt.Sprintf("the write of %d took effect, although it was redirected by %s, and then failed on %s.",
-			value, lists.And(lists.Map(redirects, describe)), checkers.NodeOf(write))
+		c = c.saying(statement.New(denied, "Before that failure, the write",
+			"was redirected by "+lists.And(lists.Map(redirects, describe))))
 		c.Node = ""
 		c.suspect = redirects[0].Node
 		c.Certainty = "likely: no other operation wrote that value, but any node that received it may have executed it"
@@ -129,9 +130,8 @@ func (r *Run) writtenTwice() Cause {
 		return Cause{}
 	}
 	return Cause{
-		Text: "a request was executed twice.", Certainty: "proven by the answers", At: r.Violations[0].At,
-		Mechanism: evidence.RepeatedWrite,
-	}.in(part(retries, sessions))
+		Certainty: "proven by the answers", At: r.Violations[0].At, Mechanism: evidence.RepeatedWrite,
+	}.saying(reported("a request was executed twice")).in(part(retries, sessions))
 }
 
 // needsQuorum reports whether an operation needs a quorum whatever the state is.
@@ -159,16 +159,15 @@ func (r *Run) minorityWrite() Cause {
 		mayLeadInProof := i < len(inProof) && role != "follower"
 		gaveWrongAnswer := alone && op.Node == wrong.Node
 		if role == "leader" || mayLeadInProof || gaveWrongAnswer {
-			outside := ""
+			said := statement.New(statement.Answer(op), op.Node, "acknowledged a write without a majority: it was cut off "+
+				"from most nodes when it answered the "+op.F).Dated()
 			if i >= len(inProof) {
-				outside = ", which is not part of the proof"
+				said = said.And(statement.Answer(op), ", which is not part of the proof")
 			}
 			return Cause{
-				Text: fmt.Sprintf("%s acknowledged a write without a majority: it was cut off from most nodes when it "+
-					"answered the %s at %s%s.", op.Node, op.F, checkers.Clock(op.Return), outside),
 				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
 				Mechanism: evidence.CommitWithoutMajority, Node: op.Node,
-			}.in(part(majorityFirst, server, replication))
+			}.saying(said).in(part(majorityFirst, server, replication))
 		}
 	}
 	return Cause{}
@@ -213,50 +212,49 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 		c.Mechanism = evidence.ClockLease
 		c.LookAt += ", and, since its clock was changed, whether a lease uses a monotonic clock"
 	}
-	own, nodes := r.Timeline.ReportsUntil(op.Call)[op.Node], r.Timeline.ReportsUntil(op.Return)
-	if w, wasPaused := r.writeDuringPause(op); wasPaused {
-		writer := w.Op.Node
-		if writer == op.Node { // The client has gone on to another node without saying to which.
-			writer = "another node"
-		}
-		c.Text = fmt.Sprintf("%s was paused as the leader while %s acknowledged a write, and then answered a read without "+
-			"that write.", op.Node, writer)
-		c.Certainty = "likely: the pause lasted for the whole write"
-		c.LookAt += ", and whether its lease can outlast a pause"
-		return c
-	}
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		if other := nodes[name]; name != op.Node && own.Role == "leader" && !own.Restarted && other.Role == "leader" &&
-			other.Term > own.Term {
-			c.Text = fmt.Sprintf("two leaders at once: %s answered a read that it had got as the leader of term %d, while "+
-				"%s led term %d.",
-				op.Node, own.Term, name, other.Term)
-			c.Certainty = "likely: the roles are from polls of the nodes' status"
-			return c
+	answer := statement.Answer(op)
+	w, hasWrite := r.Timeline.DecisiveWrite(r.Violations[0])
+	if hasWrite && r.Timeline.ReportsUntil(op.Call)[op.Node].Role == "leader" {
+		stop := r.Timeline.StopAt(op.Node, w.Shown.Return)
+		if stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused {
+			c.Certainty = "likely: a paused leader does not notice that it is replaced"
+			c.LookAt += ", and whether its lease can outlast a pause"
+			paused, _ := stop.Records()
+			return c.saying(missedWrite(w), statement.New(paused, op.Node, "was paused at that time"))
 		}
 	}
-	if r.isolated(op) {
-		c.Text = op.Node + " answered a read from its own state while it was cut off from most nodes."
-		c.Certainty = "likely: the partition was active for the whole operation"
+	if successor, found := r.successorOf(op); found {
+		c.Certainty = "likely: the roles are from polls of the nodes' status"
+		said := statement.New(answer, op.Node, "answered a read").Dated()
+		return c.saying(said, r.lastStatus(op.Node, op.Call), successor.AsNewLeader("was").Dated())
 	}
-	return c
+	if !r.isolated(op) {
+		return Cause{}
+	}
+	c.Certainty = "likely: the partition was active for the whole operation"
+	return c.saying(statement.New(answer, op.Node, "answered a read while it was cut off from most nodes"))
 }
 
-// writeDuringPause returns the write that a read has missed, if the other nodes committed it while the node of the read
-// was a paused leader, and that node had not been seen to learn of the new term.
-func (r *Run) writeDuringPause(read histories.Operation) (*timeline.Write, bool) {
-	w, found := r.Timeline.DecisiveWrite(r.Violations[0])
-	if !found || w.Missed.Node != read.Node || !w.IsAcknowledged() {
-		return nil, false
+// successorOf returns the poll of a leader of a later term, if the node of a read had last claimed to lead.
+func (r *Run) successorOf(read histories.Operation) (timeline.Sighting, bool) {
+	own := r.Timeline.ReportsUntil(read.Call)[read.Node]
+	for _, e := range slices.Backward(r.Timeline.Elections) {
+		isLater := e.Node != read.Node && e.Seen.Term > own.Term && e.Seen.Record.Compare(statement.Answer(read)) <= 0
+		if own.Role == "leader" && !own.Restarted && isLater {
+			return e.Seen, true
+		}
 	}
-	coversWrite := func(f timeline.Fault) bool {
-		isPause := r.Faults.Of(f.Kind).Process == histories.ProcessPaused
-		return isPause && slices.Contains(f.Nodes, read.Node) && f.IsActive(w.Op.Call) && f.IsActive(w.Op.Return)
+	return timeline.Sighting{}, false
+}
+
+// lastStatus states what a node had last told a poll at a time. It says nothing if the node has crashed since.
+func (r *Run) lastStatus(node string, at time.Duration) statement.Statement {
+	last := r.Timeline.ReportsUntil(at)[node]
+	if last.Restarted || last.Seen.Role == "" {
+		return statement.Statement{}
 	}
-	before := r.Timeline.ReportsUntil(w.Op.Call)[read.Node]
-	after := r.Timeline.ReportsUntil(read.Call)[read.Node]
-	stillLeads := before.Role == "leader" && after.Role == "leader" && after.Term == before.Term && !after.Restarted
-	return w, stillLeads && slices.ContainsFunc(r.Timeline.Faults, coversWrite)
+	return statement.New(last.Seen.Record, "The last status of "+node, "before "+checkers.Clock(at)+" was "+
+		last.Seen.Role+histories.InTerm(" in term %d", last.Seen.Term))
 }
 
 // oldValue explains a stale read as a matter of timing, which it is only if the write was not lost.
@@ -270,40 +268,30 @@ func (r *Run) oldValue() Cause {
 		return Cause{}
 	}
 	nodes := checkers.NodesOf(r.Violations[0].Suspects())
-	who := cmp.Or(strings.Join(nodes, " or "), checkers.NodeOf(op))
-	c := Cause{
-		Text:      who + " answered before it had applied a write that had already taken effect.",
-		Certainty: "likely: nothing suggests that the write was lost", At: op.Return, Mechanism: evidence.EarlyRead,
+	c := Cause{Certainty: "likely: nothing suggests that the write was lost", At: op.Return, Mechanism: evidence.EarlyRead}
+	p := part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
+		"acknowledged before its commit", reads, server)
+	w, found := r.Timeline.DecisiveWrite(r.Violations[0])
+	if !found || len(nodes) != 1 {
+		who := cmp.Or(strings.Join(nodes, " or "), checkers.NodeOf(op))
+		return c.saying(reported(who + " answered without a write that had already taken effect")).in(p)
 	}
-	if w, found := r.Timeline.DecisiveWrite(r.Violations[0]); found && len(nodes) == 1 {
-		c.Text = r.describeMiss(w)
-		if e, isNew := r.electionAfter(w); isNew {
-			c.Text += " " + who + " had just been elected" + histories.InTerm(" in term %d", e.Term) + "."
-			return c.in(part("whether a new leader commits an entry of its own term before it answers a read", reads, server))
-		}
+	c = c.saying(missedWrite(w))
+	if e, isNew := r.electionAfter(w); isNew {
+		p = part("whether a new leader commits an entry of its own term before it answers a read", reads, server)
+		return c.saying(e.Seen.AsNewLeader("was").Dated()).in(p)
 	}
-	return c.in(part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
-		"acknowledged before its commit", reads, server))
+	return c.saying(r.lastStatus(w.Missed.Node, w.Missed.Call)).in(p)
 }
 
-// describeMiss says which node has missed a write and which one had shown it, each with its role if that is known.
-func (r *Run) describeMiss(w *timeline.Write) string {
-	withRole := func(op histories.Operation) string {
-		role := r.Timeline.RoleOf(op.Node, r.Timeline.StatusAt(op.Node, op.Return), op.Return)
-		if role != "leader" && role != "follower" {
-			return checkers.NodeOf(op)
-		}
-		return "the " + role + " " + op.Node
-	}
-	witness := withRole(w.Shown)
-	if w.Shown.Node == w.Missed.Node {
-		witness = "the same node"
-	}
-	verb := "already returned"
+// missedWrite states which node has missed a write, and which one had shown it.
+func missedWrite(w *timeline.Write) statement.Statement {
+	verb := " had already returned"
 	if w.IsAcknowledged() {
-		verb = "acknowledged"
+		verb = " had acknowledged"
 	}
-	return fmt.Sprintf("%s answered a %s without a write that %s had %s.", withRole(w.Missed), w.Missed.F, witness, verb)
+	said := statement.New(statement.Answer(w.Missed), w.Missed.Node, "answered a "+w.Missed.F).Dated()
+	return said.And(statement.Answer(w.Shown), " without "+w.Name()+", which "+checkers.NodeOf(w.Shown)+verb).Dated()
 }
 
 // electionAfter returns the election that a node had just won when it missed a write of an earlier leader. It returns
@@ -348,7 +336,7 @@ func (r *Run) wrongResult() Cause {
 		return Cause{}
 	}
 	v := r.Violations[0]
-	c := Cause{Text: "the bug is outside of elections and replication.", At: v.At}
+	c := Cause{At: v.At}.saying(reported("the bug may be outside of elections and replication"))
 	switch {
 	case r.tracesAreCorrect():
 		c.Certainty = "possible: the nodes' traces violate none of Raft's invariants"

@@ -1,7 +1,6 @@
 package causes
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -24,9 +24,9 @@ func (r *Run) inApplication() Cause {
 	}
 	if alone := pairs.Events(r.History, pairs.Alone); len(alone) > 0 && r.canExplain(alone[0], checkers.ClassSafety) {
 		return Cause{
-			Text: alone[0].Error + ".", Certainty: "proven: no other node can have had the change", At: alone[0].Time,
+			Certainty: "proven: no other node can have had the change", At: alone[0].Time,
 			Mechanism: evidence.CommitWithoutMajority,
-		}.in(part("whether the server waits for the commit of a change before it answers", server))
+		}.saying(noted(alone[0])).in(part("whether the server waits for the commit of a change before it answers", server))
 	}
 	const unconfirmed = "likely: it was seen in the state machine itself, but a correct one can do that too"
 	for _, c := range []struct {
@@ -45,7 +45,7 @@ func (r *Run) inApplication() Cause {
 	} {
 		found := evidence.Observations(r.History, c.f, c.key)
 		if len(found) > 0 && r.canExplain(found[0], c.explains) {
-			cause := Cause{Text: found[0].Error + ".", Certainty: c.certainty, At: found[0].Since}
+			cause := Cause{Certainty: c.certainty, At: found[0].Since}.saying(noted(found[0]))
 			if c.explains == checkers.ClassLiveness { // the stacks do not say since when
 				cause.At = Untimed
 			}
@@ -57,6 +57,10 @@ func (r *Run) inApplication() Cause {
 		}
 	}
 	return Cause{}
+}
+
+func noted(e *histories.Event) statement.Statement {
+	return statement.New(statement.Event(e), "", e.Error)
 }
 
 // canExplain reports whether the run has violations of a class, and no wrong answer that precedes an event.
@@ -91,8 +95,9 @@ func (r *Run) crashInApplication(end checkers.ProcessEnd, checker string) Cause 
 		return c
 	}
 	c.Origin = restore
-	c.Text = fmt.Sprintf("%s crashed on a state that came from a snapshot, and no node crashed without one. %s",
-		restore.Node, restore.Describe())
+	c.said = nil
+	c = c.saying(reported(restore.Node+" crashed on a state that came from a snapshot, and no node crashed without one"),
+		restore.Statement())
 	c.Certainty = "likely: all nodes apply the same entries, so the restored state makes the difference"
 	lookAt := "what Snapshot and Persist save, and whether Restore"
 	if strings.Contains(stack, "dragonboat") {

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -51,7 +52,25 @@ type Cause struct {
 
 	// suspect is the node that a pattern suggests, although another one may have gone wrong.
 	suspect string
+	// said is the statement of Text until the cause is complete. Causes can be compared, so they then keep only citation.
+	said     *statement.Statement
+	citation string
 }
+
+// saying returns the cause with further sentences. Nothing else sets Text, so each sentence has a record.
+func (c Cause) saying(sentences ...statement.Statement) Cause {
+	c.said = new(c.statement().Then(sentences...))
+	c.Text, c.citation = c.said.String(), c.said.Citation()
+	return c
+}
+
+func (c Cause) statement() statement.Statement { return *cmp.Or(c.said, new(statement.Statement)) }
+
+// Citation names the records in the run directory that show Text.
+func (c Cause) Citation() string { return c.citation }
+
+// reported returns the statement of what a checker has found.
+func reported(text string) statement.Statement { return statement.New(statement.Finding(0), "", text) }
 
 // The layers of an implementation, as mutants declare them.
 const (
@@ -140,14 +159,16 @@ func (r *Run) Likely() Cause {
 		c.Began = min(c.Began, c.At)
 	}
 	if seen := own.inApplication(); seen.Text != "" { // it was observed, which is better than what tests have in common
-		seen.Affected = c.Affected
-		seen.Began = c.Began
+		seen.Affected, seen.Began = c.Affected, c.Began
 		if s.kind == crash {
 			seen.Node = c.Node
 		}
-		return seen
+		c = seen
+	} else {
+		c = own.withShared(c, s)
 	}
-	return own.withShared(c, s)
+	c.said = nil
+	return c
 }
 
 func (r *Run) likely() Cause {
@@ -155,17 +176,12 @@ func (r *Run) likely() Cause {
 	if first.Text != "" && !r.isSymptomOfLoss(first) {
 		return first
 	}
+	followedWrite := func() Cause { return r.lostWrite(true) }
+	unfollowedWrite := func() Cause { return r.lostWrite(false) }
 	for _, pattern := range []func() Cause{
-		r.failedWrite, r.writtenTwice, r.secondLeader, r.followedWrite, r.minorityWrite, r.deposedLeader,
-		r.deposedWriter, r.unsynced,
-	} {
-		if c := pattern(); c.Text != "" {
-			return c
-		}
-	}
-	for _, pattern := range []func() Cause{
-		r.differentStatesOfOneLog, r.oldValue, r.wrongResult, r.unfollowedWrite, r.lostInElection,
-		r.differentStates, r.stall, r.neededFollower,
+		r.failedWrite, r.writtenTwice, followedWrite, r.minorityWrite, r.deposedLeader, r.unsynced,
+		r.differentStatesOfOneLog, r.oldValue, r.wrongResult, unfollowedWrite, r.differentStates, r.stall,
+		r.neededFollower,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c
@@ -226,26 +242,27 @@ func (r *Run) firstFinding() Cause {
 func (r *Run) causeIn(f checkers.Finding) Cause {
 	switch v := f.Invariant; {
 	case v != nil:
+		text := fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation)
 		return Cause{
-			Text:      fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation),
 			Certainty: f.Certainty + ", and the earliest finding about a node",
 			At:        r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
-		}.in(r.placeOf(f, *v, r.TimeOf(*v)))
+		}.saying(reported(text)).in(r.placeOf(f, *v, r.TimeOf(*v)))
 	case f.Leaders != nil:
 		return r.twoLeaders(f)
 	case f.Exit != nil:
 		return r.exit(*f.Exit)
 	case f.Line != nil && !r.isOfLaterExit(f):
-		text := f.Line.Node + " logged: " + f.Line.Text
-		return Cause{Text: text, Certainty: "likely: a correct node logs no such line", At: Untimed}
+		c := Cause{Certainty: "likely: a correct node logs no such line", At: Untimed, Finding: f.Line.Text}
+		return c.saying(reported(f.Line.Node + " logged: " + f.Line.Text))
 	case f.LookAt != "":
-		return Cause{Text: f.Text, Certainty: f.Certainty, At: Untimed}.in(part(f.LookAt, f.Layers...))
+		c := Cause{Certainty: f.Certainty, At: Untimed, Finding: f.Text}
+		return c.saying(reported(f.Text)).in(part(f.LookAt, f.Layers...))
 	}
 	if move, isViolated := r.scriptViolation(f); isViolated {
 		return Cause{
-			Text: f.Text, Certainty: "proven by the script's observations", At: move.At,
+			Certainty: "proven by the script's observations", At: move.At, Finding: f.Text,
 			Mechanism: evidence.CommitWithoutMajority,
-		}.in(part("how many acknowledgements a leader needs for a commit", replication))
+		}.saying(reported(f.Text)).in(part("how many acknowledgements a leader needs for a commit", replication))
 	}
 	return Cause{}
 }
@@ -262,59 +279,36 @@ func (r *Run) scriptViolation(f checkers.Finding) (evidence.Move, bool) {
 func (r *Run) twoLeaders(f checkers.Finding) Cause {
 	conflict := f.Leaders
 	text := fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(f.Nodes, " and "), conflict.Term)
-	c := Cause{Text: text, Certainty: f.Certainty, At: Untimed}
-	first := ""
-	for i := range r.History {
-		if e := &r.History[i]; conflict.IsClaim(e.Status) {
-			if first = cmp.Or(first, e.Node); first != e.Node {
-				c.At = e.Time
-				break
-			}
-		}
+	c := Cause{Certainty: f.Certainty, At: Untimed}.saying(reported(text))
+	claims := r.Timeline.LeadersOf(conflict.Term)
+	if len(claims) > 1 && claims[1].Seen.Record.Exists() {
+		_, c.At = claims[1].Seen.Record.Span()
 	}
 	c = c.in(r.placeOf(f, invariants.Violation{Invariant: invariants.ElectionSafety}, c.At))
-	claims := r.Timeline.LeadersOf(conflict.Term)
 	if len(claims) < 2 || !r.Timeline.KeepsVoters(0, claims[1].At) {
 		return c
 	}
-	return r.withVotes(c, claims[0].At, claims[1].At)
+	return r.withVotes(c, claims[0], claims[1])
 }
 
-// secondLeader returns a cause if, before the first wrong answer, a term had a second leader that no poll shows.
-func (r *Run) secondLeader() Cause {
-	if len(r.Violations) == 0 {
-		return Cause{}
-	}
-	for _, e := range r.Timeline.ElectionsIn(0, r.Violations[0].At) {
-		if !e.IsUnpolled || !r.Timeline.KeepsVoters(0, e.At) {
-			continue
-		}
-		first := r.Timeline.LeadersOf(e.Term)[0]
-		return r.withVotes(Cause{
-			Text: fmt.Sprintf("term %d had two leaders: %s acknowledged a write in it while %s, which had won it, was cut off.",
-				e.Term, e.Node, first.Node),
-			Certainty: "likely: the terms are from polls, which missed the second leader", At: e.At,
-		}, first.At, e.At)
-	}
-	return Cause{}
-}
-
-// withVotes completes the cause of two leaders, who were elected at two times, by whether a voter can have forgotten
-// its vote. That takes a restart after the first election began.
-func (r *Run) withVotes(c Cause, first, second time.Duration) Cause {
-	crashes := r.Timeline.Crashes(first-timeline.PollDelay, second)
+// withVotes completes the cause of two leaders by whether a voter can have forgotten its vote. That takes a restart
+// after the first election began.
+func (r *Run) withVotes(c Cause, first, second timeline.Election) Cause {
+	from := max(first.At-timeline.PollDelay, 0)
+	crashes := r.Timeline.Crashes(from, second.At)
+	c = c.saying(first.Seen.AsNewLeader("was").Dated(), second.Seen.AsNewLeader("was").Dated())
 	for _, crash := range slices.Backward(crashes) {
 		c.Mechanism = evidence.ForgottenVote
 		if !slices.ContainsFunc(crashes, func(other timeline.Crash) bool { return other.Node != crash.Node }) {
 			c.suspect = crash.Node
 		}
-		c.Text += fmt.Sprintf(" Between their elections, %s restarted after its %s at %s.", crash.Node, crashName(crash),
-			checkers.Clock(crash.At))
+		c = c.saying(crashed(crash))
 		return c.in(part("whether the vote and the term are synced before a node answers, and restored at a start",
 			consensus, storage))
 	}
 	c.Mechanism = evidence.TwoLeaders
-	c.Text += " No node restarted between their elections."
+	c = c.saying(statement.New(second.Seen.Record, "No fault", "had ended a process from "+checkers.Clock(from)+" to "+
+		checkers.Clock(second.At)))
 	return c.in(part("whether a candidate counts only votes of its current term, and a node votes once in a term",
 		consensus))
 }
@@ -324,6 +318,10 @@ func (r *Run) mechanismOf(v invariants.Violation) evidence.Mechanism {
 	switch {
 	case v.Invariant == invariants.TermMonotone && !r.fellWhileRunning(v):
 		return evidence.ForgottenTerm
+	case isAboutVote(v) && v.Events[0].Kind == invariants.Boot:
+		return evidence.ForgottenVote
+	case isAboutVote(v):
+		return evidence.TwoLeaders
 	case v.Invariant == invariants.UpToDateVotes:
 		return evidence.OutdatedLeader
 	}
@@ -341,10 +339,8 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	if !strings.HasPrefix(text, end.Node) {
 		text = end.Node + ": " + text
 	}
-	c := Cause{
-		Text: "at " + checkers.Clock(end.Time) + " " + text, At: end.Time,
-		Certainty: "likely: the first exit that no fault explains",
-	}
+	c := Cause{At: end.Time, Certainty: "likely: the first exit that no fault explains"}
+	c = c.saying(reported("at " + checkers.Clock(end.Time) + " " + text))
 	c = c.in(r.placeOfExit(text, end.Time))
 	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil {
 		return r.failedStart(c, end, stop)

@@ -54,13 +54,13 @@ func TestTheLikelyCause(t *testing.T) {
 			Results: append(exit(3, ""), invalid(&checkers.LeadersEvidence{Conflicts: []checkers.LeaderConflict{{Term: 2, Claims: []checkers.Leadership{{Node: "n1"}, {Node: "n2"}}}}})...),
 			History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 2)},
 		}, "n1 and n2 were leaders of the same term 2", "proven"},
-		"an old leader":  {Run{Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "two leaders at once", "likely"},
+		"an old leader":  {Run{Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "was leader in term 2. n2 was first seen as the leader of term 3", "likely"},
 		"the new leader": {Run{Violations: stale("n2"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "", ""},
 		"an old leader that was killed": {Run{
 			Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), killed, status(2, "n2", "leader", 3)},
 			Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}},
 		}, "", ""},
-		"a stale read under one leader": {Run{Violations: stale("n2"), History: events{status(0, "n1", "leader", 2)}}, "n2 answered before it had applied", "likely"},
+		"a stale read under one leader": {Run{Violations: stale("n2"), History: events{status(0, "n1", "leader", 2)}}, "n2 answered without a write", "likely"},
 		"a write took effect twice":     {Run{Violations: []checkers.Violation{{Anomaly: checkers.AppliedTwice}}}, "executed twice", "proven"},
 		"a value with those words":      {Run{Violations: []checkers.Violation{{Explanation: `a stale read of "it took effect twice: no"`}}}, "", ""},
 		"a write may have":              {Run{Violations: []checkers.Violation{{Explanation: "4 was lost, unless the write of 3 took effect twice"}}}, "", ""},
@@ -68,9 +68,9 @@ func TestTheLikelyCause(t *testing.T) {
 			{Part: "content", Held: map[string][]string{"a": {"n1", "n3"}, "b": {"n2"}}},
 		}})}, "content: n1 n3 | n2", "proven"},
 		"endless elections": {Run{Results: silent, History: events{status(1, "n1", "candidate", 2), status(9, "n1", "candidate", 30)}}, "from 2 to 30", "possible"},
-		"no election":       {Run{Results: silent, History: events{status(1, "n1", "follower", 2)}}, "without a leader", "possible"},
+		"no election":       {Run{Results: silent, History: events{status(1, "n1", "follower", 2)}}, "without a node that claimed to lead", "possible"},
 		"a leader that does not serve": {Run{Results: silent, History: events{status(1, "n1", "leader", 2), {Time: time.Second, Node: "n1", F: "write", Type: histories.OK}, {Time: 5 * time.Second, Node: "n1", F: "read", Error: "timeout"}}},
-			"(n1 leader in term 2). Their last ok answers: write at 1.000 s. The most frequent error: read: timeout", "possible"},
+			"n1 leader in term 2. Their last ok answers: write at 1.000 s. The most frequent error: read: timeout", "possible"},
 		"correct traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{
 			{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{Nodes: []string{"n1"}}},
 		}}, "outside of elections", "possible"},
@@ -182,9 +182,9 @@ func TestAnExitAfterTheViolationIsNotItsCause(t *testing.T) {
 		text string
 	}{
 		"before":                 {run(9, "panic: nil map", "panic"), "n3: panic: nil map"},
-		"after":                  {run(11, "panic: nil map", "panic"), "n2 answered before it had applied"},
-		"after a stall":          {noService, "n1 was the leader, but nodes did not serve"},
-		"after, of lost entries": {run(11, "panic: tocommit(9) is out of range", "panic"), "n2 answered before it had applied"},
+		"after":                  {run(11, "panic: nil map", "panic"), "n2 answered without a write"},
+		"after a stall":          {noService, "n1 as the leader, but nodes did not serve"},
+		"after, of lost entries": {run(11, "panic: tocommit(9) is out of range", "panic"), "n2 answered without a write"},
 		"a race of unknown time": {run(11, "WARNING: DATA RACE", "data race"), "n3 logged: WARNING"},
 	} {
 		if got := c.run.Likely(); !strings.Contains(got.Text, c.text) {
@@ -231,7 +231,9 @@ func TestTheAdviceForAFallingTermSpeaksOfStartsOnlyAfterARestart(t *testing.T) {
 
 func TestAnExitAtTheStartPointsToStorage(t *testing.T) {
 	for name, want := range map[string]string{"power-failure": storage, "kill": storage, "partition": ""} {
-		r := missed(fault(3, name, "", "n1"))
+		restart := fault(3, name, "", "n1")
+		restart.Fault.Phase = histories.Heal
+		r := missed(fault(3, name, "", "n1"), restart)
 		r.Results = invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 4 * time.Second, Text: "EOF"}}})
 		if got := r.Likely(); got.Text == "" || got.Layers[0] != want {
 			t.Errorf("%s: %+v", name, got)
@@ -241,7 +243,7 @@ func TestAnExitAtTheStartPointsToStorage(t *testing.T) {
 
 // The read on n2 completes the violation, but the earlier one on n1 may be the stale one.
 func TestADeposedLeaderIsBlamedAlthoughAnotherReadCompletesTheViolation(t *testing.T) {
-	for dependsOnIt, text := range map[bool]string{true: "n1 answered a read that it had got as the leader of term 2", false: ""} {
+	for dependsOnIt, text := range map[bool]string{true: "n1 answered a read at 5.000 s", false: ""} {
 		r := missed(status(1, "n1", "leader", 2), status(2, "n2", "leader", 3))
 		v := &r.Violations[0]
 		v.Core[0] = histories.Operation{F: "read", Node: "n1", Type: histories.OK, Call: 4 * time.Second, Return: 5 * time.Second}
@@ -256,13 +258,15 @@ func TestADeposedLeaderIsBlamedAlthoughAnotherReadCompletesTheViolation(t *testi
 
 func TestAFailedStartBelongsToTheFaultThatStoppedTheNode(t *testing.T) {
 	power := fault(1, "power-failure", "", "n1")
+	restart := fault(2, "power-failure", "", "n1")
+	restart.Fault.Phase = histories.Heal
 	served := histories.Event{Time: 3 * time.Second, Node: "n1", Type: histories.OK}
 	for name, c := range map[string]struct {
 		history []histories.Event
 		belongs bool
 	}{
-		"a late start":            {[]histories.Event{power}, true},
-		"it has served since":     {[]histories.Event{power, served}, false},
+		"a late start":            {[]histories.Event{power, restart}, true},
+		"it has served since":     {[]histories.Event{power, restart, served}, false},
 		"another node lost power": {[]histories.Event{fault(1, "power-failure", "", "n3")}, false},
 	} {
 		r := missed(c.history...)

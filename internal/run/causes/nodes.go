@@ -12,20 +12,22 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // isolated reports whether the node of an operation was in a minority from its start to its return. A request that was
 // sent again may have gone to another node.
 func (r *Run) isolated(op histories.Operation) bool {
-	return op.Attempts <= 1 && r.Timeline.IsIsolated(op.Node, op.Call, op.Return)
+	return op.Attempts <= 1 && r.Timeline.IsIsolatedFrom(op.Node, op, op.Return)
 }
 
 // differentStatesOfOneLog returns a cause if nodes differ although their logs cannot, so the bug is in what they make
 // of the entries.
 func (r *Run) differentStatesOfOneLog() Cause {
 	c := r.differentStates()
-	if c.Text == "" || !r.logsAgree() {
+	// The nodes must have the same entries if their traces say so, or if all entries are from one leader.
+	if c.Text == "" || len(r.Timeline.Elections) != 1 && !r.tracesAreCorrect() {
 		return Cause{}
 	}
 	if slices.ContainsFunc(r.Nodes, r.hasInstalledSnapshot) {
@@ -39,16 +41,6 @@ func (r *Run) hasInstalledSnapshot(node string) bool {
 	return slices.ContainsFunc(r.Timeline.ChangesOf(node, histories.Forever), func(c timeline.Change) bool {
 		return c.Kind == timeline.Installation
 	})
-}
-
-// logsAgree reports whether the nodes must have the same entries, because their traces say so, or because all entries
-// are from one leader.
-func (r *Run) logsAgree() bool {
-	leaders := make(map[timeline.Election]bool)
-	for _, e := range r.Timeline.Elections {
-		leaders[timeline.Election{Node: e.Node, Term: e.Term}] = true
-	}
-	return len(leaders) == 1 || r.tracesAreCorrect()
 }
 
 // differentStates returns a cause if nodes that have applied the same number of changes differ. It gives no advice,
@@ -65,10 +57,8 @@ func (r *Run) differentStates() Cause {
 		groups = append(groups, strings.Join(nodes, " "))
 	}
 	slices.Sort(groups)
-	return Cause{
-		Text:      fmt.Sprintf("the nodes have diverged in %s: %s.", f.Difference.Part, strings.Join(groups, " | ")),
-		Certainty: "proven by the nodes' final states; the time is unknown", Checker: f.Checker, At: Untimed,
-	}
+	c := Cause{Certainty: "proven by the nodes' final states; the time is unknown", Checker: f.Checker, At: Untimed}
+	return c.saying(reported("the nodes have diverged in " + f.Difference.Part + ": " + strings.Join(groups, " | ")))
 }
 
 // stall describes a cluster that did not serve: its leaders, and the clients' errors.
@@ -88,31 +78,26 @@ func (r *Run) stall() Cause {
 	if len(after) == 0 || r.Timeline.HasGroups {
 		return Cause{}
 	}
-	text, p, mechanism := r.leadership(from, c.At, silent)
-	c = c.in(p)
+	said, p, mechanism := r.leadership(from, c.At, silent)
+	c = c.saying(said).in(p)
 	c.Mechanism = mechanism
-	c.Text = fmt.Sprintf("from %s on %s.", checkers.Clock(from), text)
 	hasNoLeader := mechanism == evidence.StalledElection || mechanism == evidence.UnlearnedTerm
 	if lacking := r.Timeline.Unreplicated(silent, from, c.At); len(lacking) > 0 && !hasNoLeader {
-		c.Text += " None of its new entries reached the files of " + lists.And(lacking) + "."
+		c = c.saying(statement.New(statement.Files(c.At), "No new entry", "reached the files of "+lists.And(lacking)))
 		c.Mechanism = evidence.StalledReplication
 		c = c.in(part(catchUp, replication, snapshot))
 	}
-	c.Text += r.lastSuccesses(silent, c.At)
-	if text := r.commonError(silent, from, c.At); text != "" {
-		c.Text += " The most frequent error: " + text
-	}
+	c = c.saying(r.lastSuccesses(silent, c.At), r.commonError(silent, from, c.At))
 	c.At = from
 	return c
 }
 
-// leadership compares the connected nodes at the beginning and the end of a stall. A node that is cut off raises its
-// term without any effect on them.
-func (r *Run) leadership(from, to time.Duration, silent []string) (string, place, evidence.Mechanism) {
+// leadership compares the statuses of the connected nodes at the beginning and the end of a stall. A node that is cut
+// off raises its term without any effect on them.
+func (r *Run) leadership(from, to time.Duration, silent []string) (statement.Statement, place, evidence.Mechanism) {
 	before, after := r.Timeline.ReportsUntil(from), r.Timeline.ReportsUntil(to)
 	var first, last uint64
 	var leader, outsider string
-	var roles []string
 	for _, name := range slices.Sorted(maps.Keys(after)) {
 		n := after[name]
 		reaches := func(other string) bool { return r.Timeline.Reaches(name, other, from, to) }
@@ -126,46 +111,61 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (string, place
 		if n.Up && n.Role == "leader" && n.Term >= after[leader].Term {
 			leader = name
 		}
-		role := r.Timeline.RoleOf(name, n.Status, to)
-		switch {
-		case !slices.Contains(silent, name):
-		case n.Up && n.AppliedTerm:
-			// The node may have campaigned in many later terms.
-			roles = append(roles, name+" "+role+histories.InTerm(" with applied term %d", n.Term))
-		case n.Up:
-			roles = append(roles, name+" "+role+histories.InTerm(" in term %d", n.Term))
-		default:
-			roles = append(roles, name+" without a status")
-		}
 	}
-	who := " (" + strings.Join(roles, ", ") + ")"
+	polls := func(showed string) statement.Statement {
+		said := statement.New(statement.Outage(from, to), "the polls", "from "+checkers.Clock(from)+" to "+
+			checkers.Clock(to)+" "+showed)
+		return said.Then(r.lastStatuses(silent, to))
+	}
 	elected := lists.Filter(r.Timeline.ElectionsIn(from, to), func(e timeline.Election) bool {
-		return slices.Contains(silent, e.Node)
+		return slices.Contains(silent, e.Node) && e.Seen.Record.Exists()
 	})
 	leader = cmp.Or(leader, outsider)
 	const usualElections = 3
 	switch {
 	case len(elected) > usualElections:
 		// Timers, lost heartbeats and a log that is never repaired all look like this, so there is no advice.
-		return fmt.Sprintf("a leader was elected %d times, but none lasted", len(elected)) + who, place{}, ""
+		return polls(fmt.Sprintf("showed %d new leaders", len(elected))), place{}, ""
 	case last > first+usualElections:
-		return fmt.Sprintf("no leader lasted: the term rose from %d to %d", first, last) + who,
+		return polls(fmt.Sprintf("showed the term rise from %d to %d", first, last)),
 			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus),
 			evidence.StalledElection
 	case leader == "" && areTermsApart(after, silent):
-		return "the nodes ended without a leader, and did not agree on the term" + who,
+		return polls("ended without a leader, and with different terms"),
 			part("whether the rejection of a vote or pre-vote makes the candidate adopt the higher term", consensus),
 			evidence.UnlearnedTerm
 	case leader == "":
 		// Nothing shows whether the nodes do not campaign, or reject each other.
-		return "the nodes ended without a leader" + who, place{}, evidence.StalledElection
+		return polls("ended without a node that claimed to lead"), place{}, evidence.StalledElection
 	case r.Timeline.IsIsolated(leader, from, to):
-		return leader + " remained the leader while it was cut off from most nodes, and they elected no other" + who,
+		return polls("ended with " + leader + " as the leader, although it was cut off from most nodes"),
 			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),
 			evidence.StalledElection
 	}
-	return leader + " was the leader, but nodes did not serve" + who, r.placeOfSilence(leader, silent),
+	return polls("ended with " + leader + " as the leader, but nodes did not serve"), r.placeOfSilence(leader, silent),
 		evidence.StalledReplication
+}
+
+// lastStatuses states what some nodes had last told a poll at a time.
+func (r *Run) lastStatuses(nodes []string, at time.Duration) statement.Statement {
+	said := statement.New(statement.Finding(at), "Their last statuses", "were")
+	joint := ": "
+	reports := r.Timeline.ReportsUntil(at)
+	for _, name := range nodes {
+		n := reports[name]
+		role := r.Timeline.RoleOf(name, n.Status, at) + histories.InTerm(" in term %d", n.Seen.Term)
+		switch {
+		case !n.Up:
+			role = "without an answer"
+		case n.AppliedTerm: // The node may have campaigned in many later terms.
+			role += histories.InTerm(" with applied term %d", n.Term)
+		case n.Leader != "" && !r.Timeline.Reaches(n.Leader, name, at, at):
+			role += " of the unreachable leader " + n.Leader
+		}
+		said = said.And(cmp.Or(n.Seen.Record, statement.Finding(at)), joint+name+" "+role)
+		joint = ", "
+	}
+	return said
 }
 
 // areTermsApart reports whether one of some nodes is at least two terms behind another. A difference of one blocks no
@@ -180,26 +180,34 @@ func areTermsApart(nodes map[string]timeline.Report, names []string) bool {
 
 const catchUp = "how the log of a follower is repaired and catches up: nextIndex, snapshots and their connections"
 
-// lastApplied returns how much each node of a single group had applied when it last reported its state.
-func (r *Run) lastApplied() map[string]uint64 {
-	applied := make(map[string]uint64)
+// lastStates returns the last state that each node of a single group had reported until a time.
+func (r *Run) lastStates(until time.Duration) map[string]*histories.Event {
+	states := make(map[string]*histories.Event)
 	for i := range r.History {
-		if e := &r.History[i]; e.State != nil && e.State.Groups == nil {
-			applied[e.Node] = e.State.At
+		if e := &r.History[i]; e.State != nil && e.State.Groups == nil && e.State.At > 0 && e.Time <= until {
+			states[e.Node] = e
 		}
 	}
-	return applied
+	return states
+}
+
+// newestOf returns how much the most advanced of some states has applied.
+func newestOf(states map[string]*histories.Event) (index uint64) {
+	for _, e := range states {
+		index = max(index, e.State.At)
+	}
+	return index
 }
 
 // placeOfSilence compares how much the leader and the silent nodes had applied at the end of the run.
 func (r *Run) placeOfSilence(leader string, silent []string) place {
-	applied := r.lastApplied()
-	unknown := func(node string) bool { return applied[node] == 0 }
+	states := r.lastStates(Untimed)
+	unknown := func(node string) bool { return states[node] == nil }
+	lags := func(node string) bool { return states[node].State.At < newestOf(states) }
 	switch {
-	case unknown(leader) || slices.ContainsFunc(silent, unknown) ||
-		slices.Max(slices.Collect(maps.Values(applied))) > applied[leader]:
+	case unknown(leader) || slices.ContainsFunc(silent, unknown) || lags(leader):
 		return place{} // Nothing shows whether a follower lags, or a request waits for something else.
-	case slices.ContainsFunc(silent, func(node string) bool { return applied[node] < applied[leader] }):
+	case slices.ContainsFunc(silent, lags):
 		return part(catchUp, replication, snapshot)
 	case slices.Contains(silent, leader):
 		return part("what a request waits for: the confirmation of a read, or a commit")
@@ -208,34 +216,36 @@ func (r *Run) placeOfSilence(leader string, silent []string) place {
 }
 
 // lastSuccesses says when each kind of operation last succeeded on some nodes: often one kind stalls first.
-func (r *Run) lastSuccesses(nodes []string, until time.Duration) string {
-	last := make(map[string]time.Duration)
+func (r *Run) lastSuccesses(nodes []string, until time.Duration) (said statement.Statement) {
+	last := make(map[string]statement.Record)
 	for i := range r.History {
 		if e := &r.History[i]; e.Process >= 0 && e.Type == histories.OK && e.Time <= until &&
 			slices.Contains(nodes, e.Node) {
-			last[e.F] = e.Time
+			last[e.F] = statement.Event(e)
 		}
 	}
-	parts := lists.Map(slices.Sorted(maps.Keys(last)), func(f string) string {
-		return f + " at " + checkers.Clock(last[f])
-	})
-	if len(parts) == 0 {
-		return ""
+	for i, f := range slices.Sorted(maps.Keys(last)) {
+		if said = said.And(last[f], ", "+f); i == 0 {
+			said = statement.New(last[f], "Their last ok answers:", f)
+		}
+		said = said.Dated()
 	}
-	return " Their last ok answers: " + strings.Join(parts, ", ") + "."
+	return said
 }
 
-// commonError returns the most frequent error of operations on some nodes within a time.
-func (r *Run) commonError(nodes []string, from, to time.Duration) (most string) {
+// commonError states the most frequent error of operations on some nodes within a time.
+func (r *Run) commonError(nodes []string, from, to time.Duration) (said statement.Statement) {
 	count := make(map[string]int)
+	most := ""
 	for i := range r.History {
 		e := &r.History[i]
 		if e.Process >= 0 && e.Error != "" && e.Time >= from && e.Time <= to && slices.Contains(nodes, e.Node) {
 			text := e.F + ": " + e.Error
 			if count[text]++; count[text] > count[most] {
 				most = text
+				said = statement.New(statement.Event(e), "The most frequent error:", text)
 			}
 		}
 	}
-	return most
+	return said
 }

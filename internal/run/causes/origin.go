@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -12,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -33,18 +33,22 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 	if isFinding && c.LookAt != "" || showsMechanism {
 		return c
 	}
-	before := fmt.Sprintf("%s logged %q at %s.", e.LoggedBy, words.Short(e.Line, maxQuote), checkers.Clock(e.At))
-	if isOfTimeline {
-		before = fmt.Sprintf("%s %s at %s.", e.Node, e.Did, checkers.Clock(e.At))
-		c.Origin = r.originAt(e)
+	shown := statement.Comparison(e.At)
+	before := statement.New(shown, e.LoggedBy, fmt.Sprintf("logged %q", words.Short(e.Line, maxQuote))).Dated()
+	if isOfTimeline { // Only an origin has a record of its time.
+		before = statement.New(shown, e.Node, e.Did)
+		if c.Origin = r.originAt(e); c.Origin != nil {
+			before = statement.New(c.Origin.Record, e.Node, e.Did).Dated()
+		}
 		if c.Origin != nil && c.Origin.Kind == timeline.MemberChange {
-			before = c.Origin.Describe()
+			before = c.Origin.Statement()
 		}
 	}
-	if s.kind == crash && !isFinding { // a report has its output above the cause
-		c.Text = ""
+	if s.kind != crash || isFinding { // A report has the output of a crash above the cause.
+		before = before.Then(c.statement())
 	}
-	c.Text = strings.TrimSpace(before + " " + r.sentence(c.Text))
+	c.said = nil
+	c = c.saying(before)
 	c.Finding = ""
 	c.Certainty = "likely: nearly all failed tests have such an event before their violation, and most others have none"
 	c.At = e.At
@@ -69,14 +73,6 @@ var symptomatic = []evidence.Mechanism{"", evidence.RepeatedWrite, evidence.Earl
 
 // maxQuote is the number of characters of a log line in a cause.
 const maxQuote = 100
-
-// sentence capitalizes a text, unless it begins with the name of a node.
-func (r *Run) sentence(text string) string {
-	if text == "" || slices.ContainsFunc(r.Nodes, func(node string) bool { return strings.HasPrefix(text, node) }) {
-		return text
-	}
-	return words.Capitalized(text)
-}
 
 // originAt returns the change that an event is; nil if it is none.
 func (r *Run) originAt(e evidence.SharedEvent) *timeline.Origin {
@@ -104,7 +100,9 @@ func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault
 	if c.Origin == nil {
 		return c
 	}
-	c.Text = c.Origin.Describe() + " It exited at " + checkers.Clock(c.At) + ", before it had served again."
+	c.said = nil
+	exited := statement.New(statement.Finding(c.At), "It", "exited").Dated()
+	c = c.saying(c.Origin.Statement(), exited.And(exited.Record(), ", before it had served again"))
 	if c.LookAt != "" || c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
 		return c
 	}
@@ -169,11 +167,9 @@ func (r *Run) acrossSnapshot(c Cause, s symptom) Cause {
 		mechanism = evidence.UnsyncedSnapshot
 	}
 	c = Cause{
-		Text: fmt.Sprintf("%s answered at %s without %s, which had taken effect by %s. %s", w.Missed.Node,
-			checkers.Clock(w.Missed.Return), w.Name(), checkers.Clock(w.Shown.Return), o.Describe()),
-		Certainty: "possible: a snapshot became the state of " + o.Node + " in between",
+		Certainty: "possible: a snapshot may have become the state of " + o.Node + " in between",
 		At:        o.At, Mechanism: mechanism, Origin: o,
-	}
+	}.saying(missedWrite(w), o.Statement())
 	return c.in(placeAfter(o, c, s))
 }
 

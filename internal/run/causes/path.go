@@ -1,16 +1,14 @@
 package causes
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -37,19 +35,8 @@ var mechanismPlaces = map[evidence.Mechanism]place{
 		"or skips", replication, snapshot),
 }
 
-// followedWrite is [Run.lostWrite] if the files of the nodes show where the write was.
-func (r *Run) followedWrite() Cause {
-	if r.Keys == nil {
-		return Cause{}
-	}
-	return r.lostWrite(true)
-}
-
-// unfollowedWrite is [Run.lostWrite] if only the links and the roles are known.
-func (r *Run) unfollowedWrite() Cause { return r.lostWrite(false) }
-
 // lostWrite follows a write that a node has missed for good: who stored it, who acknowledged it, and who was elected
-// without it.
+// without it. isFollowed says whether the files must show where the write was, or only links and roles are known.
 func (r *Run) lostWrite(isFollowed bool) Cause {
 	if len(r.Violations) == 0 {
 		return Cause{}
@@ -75,7 +62,9 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	}
 	c.Certainty = "possible: the links and the polled roles suggest it, but the nodes' files were not observed"
 	if w.IsFollowed {
-		c.Text = describeStores(w) + " " + c.Text
+		said := storesOf(w).Then(c.statement())
+		c.said = nil
+		c = c.saying(said)
 		c.Certainty = "likely: the nodes' files were searched for the key, and their roles were polled"
 	} else {
 		c.suspect = c.Node
@@ -90,68 +79,52 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	return c.in(mechanismPlaces[c.Mechanism])
 }
 
-// describeStores says who stored a write and when. Nodes that did so together share the time of the last one.
-func describeStores(w *timeline.Write) string {
-	const together = 50 * time.Millisecond
+// storesOf states who stored a write, and when.
+func storesOf(w *timeline.Write) statement.Statement {
 	stores := w.Stores(w.Missed.Call)
 	if len(stores) == 0 {
-		return "No node was seen to store " + w.Name() + "."
+		return statement.New(statement.Files(w.Missed.Call), "No node", "was seen to store "+w.Name())
 	}
-	var parts []string
-	for len(stores) > 0 {
-		group := lists.Filter(stores, func(s timeline.Copy) bool { return s.At <= stores[0].At+together })
-		verb := ""
-		if len(parts) == 0 {
-			verb = " stored " + w.Name() + histories.InTerm(" in term %d", w.Term)
-		}
-		parts = append(parts, lists.And(timeline.NodesOf(group))+verb+" at "+checkers.Clock(group[len(group)-1].At))
-		stores = stores[len(group):]
+	said := statement.New(stores[0].Record, stores[0].Node, "stored "+w.Name()).Dated()
+	for _, store := range stores[1:] {
+		said = said.And(store.Record, ", and "+store.Node).Dated()
 	}
-	if len(parts) == 1 && len(w.Stores(w.Missed.Call)) == 1 {
-		return "Only " + parts[0] + "."
-	}
-	return strings.Join(parts, ", and ") + "."
+	return said
 }
 
-// describeAnswer says who showed in which term that a write had taken effect. It is the beginning of a sentence.
-func (r *Run) describeAnswer(w *timeline.Write) string {
+// answerOf states who showed that a write had taken effect. It has no term, because no poll shows that of an answer.
+func answerOf(w *timeline.Write) statement.Statement {
 	name := w.Name()
 	if w.IsFollowed { // an earlier sentence names it
 		name = "it"
 	}
-	did := " returned " + name + " to a read"
+	did := "returned " + name + " to a read"
 	if w.IsAcknowledged() {
-		did = " acknowledged " + name
+		did = "acknowledged " + name
 	}
-	term := ""
-	status := r.Timeline.StatusAt(w.Shown.Node, w.Shown.Return)
-	elections := r.Timeline.ElectionsIn(w.Op.Call, w.Shown.Return)
-	mayHaveYielded := slices.ContainsFunc(elections, func(e timeline.Election) bool {
-		return e.Term > status.Term && r.Timeline.Reaches(e.Node, w.Shown.Node, e.At, w.Shown.Return)
-	})
-	if status.Role == "leader" && !mayHaveYielded {
-		term = histories.InTerm(" in term %d", status.Term)
-	}
-	return w.Shown.Node + did + term + " at " + checkers.Clock(w.Shown.Return)
+	return statement.New(statement.Answer(w.Shown), w.Shown.Node, did).Dated()
 }
 
-func describeElection(e timeline.Election) string {
-	return e.Node + " was elected" + histories.InTerm(" in term %d", e.Term)
+// qualified is like [answerOf] with a further clause.
+func qualified(w *timeline.Write, clause string) statement.Statement {
+	return answerOf(w).And(statement.Answer(w.Shown), clause)
+}
+
+func tailOf(t timeline.Tail) statement.Statement {
+	return statement.New(t.Record, t.Node, "got writes that it never acknowledged while it was cut off, the first").Dated()
 }
 
 // prematureAnswer returns a cause if the write was not committed when a node acknowledged or returned it.
 func (r *Run) prematureAnswer(w *timeline.Write) Cause {
-	answer := r.describeAnswer(w)
 	hadMajority := w.IsFollowed && r.Timeline.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
-	if r.Timeline.IsIsolated(w.Leader, w.Op.Call, w.Shown.Return) && !hadMajority {
-		return r.withoutMajority(w, answer+", although it could reach no majority.")
+	if r.Timeline.IsIsolatedFrom(w.Leader, w.Op, w.Shown.Return) && !hadMajority {
+		return r.withoutMajority(w, qualified(w, ", although "+w.Leader+" could reach no majority"))
 	}
 	rival, hasRival := w.Rival()
 	if !hasRival {
 		return Cause{}
 	}
-	took := rival.Node + " took over" + histories.InTerm(" in term %d", rival.Term) + ", while " + w.Leader +
-		" was cut off"
+	c := Cause{At: w.Shown.Return, Node: w.Shown.Node}.saying(rival.Seen.AsNewLeader("was").Dated())
 	own := lists.Filter(r.Timeline.ElectionsIn(rival.At, w.Shown.Return), func(e timeline.Election) bool {
 		return w.IsOn(e.Node, e.At) == follow.Yes || !w.IsFollowed && e.Node == w.Leader
 	})
@@ -159,42 +132,35 @@ func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 	case w.IsFollowed && !hadMajority, !w.IsFollowed && len(own) == 0:
 		isInState := !w.IsAcknowledged() || slices.Contains(w.ReturnedLater(), w.Leader) // a read has returned it
 		if isInState || w.PrecedesRepair() {
-			return Cause{
-				Mechanism: evidence.NotApplied, At: w.Shown.Return, Node: w.Shown.Node,
-				Text: took + ". " + answer + ", so it seems to have applied its own uncommitted entry.",
-			}
+			c.Mechanism = evidence.NotApplied
+			return c.saying(qualified(w, ", so it may have applied its own uncommitted entry"))
 		}
-		return Cause{
-			Mechanism: evidence.OverwrittenRequest, At: w.Shown.Return, Node: w.Shown.Node,
-			Text: took + ". " + answer + ", when the new leader could already have replaced the entry.",
-		}
+		c.Mechanism = evidence.OverwrittenRequest
+		return c.saying(qualified(w, ", when another leader may already have replaced the entry"))
 	case len(own) == 0 || r.Timeline.HasCommitted(own[len(own)-1]):
 		return Cause{}
 	}
-	text := fmt.Sprintf("%s, although the entry is from an earlier term.", answer)
-	if successor, found := w.Successor(); found {
-		text += " " + describeElection(successor) + " without it."
-	}
-	return Cause{Mechanism: evidence.OldEntryCounted, At: w.Shown.Return, Node: w.Shown.Node, Text: text}
+	c.Mechanism = evidence.OldEntryCounted
+	successor, _ := w.Successor()
+	return c.saying(qualified(w, ", although the entry seems to be from an earlier term"), w.AsNewLeader(successor, "was"))
 }
 
 // withoutMajority is the cause for a leader that has counted too few nodes, or the wrong ones.
-func (r *Run) withoutMajority(w *timeline.Write, text string) Cause {
-	c := Cause{Mechanism: evidence.CommitWithoutMajority, At: w.Shown.Return, Node: w.Leader, Text: text}
+func (r *Run) withoutMajority(w *timeline.Write, said statement.Statement) Cause {
+	c := Cause{Mechanism: evidence.CommitWithoutMajority, At: w.Shown.Return, Node: w.Leader}.saying(said)
 	tail, hasTail := r.Timeline.TailOf(w.Leader, w.Op.Call)
 	restarted := slices.ContainsFunc(r.Timeline.Crashes(tail.At, w.Op.Call), func(crash timeline.Crash) bool {
 		return crash.Node == w.Leader
 	})
 	if hasTail && tail.Term < w.Term && !restarted {
 		c.Mechanism = evidence.StaleMatchIndex
-		c.Text += fmt.Sprintf(" It had also led term %d, in which it sent entries that were not committed.", tail.Term)
+		return c.saying(tailOf(tail))
 	}
 	return c
 }
 
 // lossAfterCommit explains by the files how a write got lost that a majority could have had.
 func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
-	answer := r.describeAnswer(w)
 	successor, hasSuccessor := w.Successor()
 	until := w.Missed.Call
 	if hasSuccessor {
@@ -209,50 +175,47 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 		isOwnLoss := loss.Crash != nil && loss.Crash.At <= until || loss.At <= until && loss.Node == w.Missed.Node
 		holders = lists.Filter(holders, func(node string) bool { return !isOwnLoss || node != loss.Node })
 		if isOwnLoss && (!r.Timeline.IsMajorityAt(holders, until) || loss.Node == w.Missed.Node) {
-			c := describeLoss(loss)
-			c.Text = answer + ". " + c.Text
-			return c
+			return lossOf(w, loss)
 		}
 	}
 	if hasSuccessor {
-		if c := r.forgetfulVoter(w, successor, holders); c.Text != "" {
-			return c
-		}
-		text := answer + ". " + describeElection(successor) + " without it, although a majority had it."
-		if voters := r.votersOf(successor, holders); len(voters) == 1 {
-			text += fmt.Sprintf(" %s could vote in that election, and had stored the write.", voters[0])
-		}
-		if tail, hasTail := r.Timeline.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
-			text += fmt.Sprintf(" The log of %s ended with uncommitted writes of term %d.", tail.Node, tail.Term)
-		}
-		c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, suspect: successor.Node, Text: text}
-		return r.unlessOvertaken(w, r.withCompactedVoter(c, w, successor))
+		return r.outdatedLeader(w, successor, holders)
 	}
 	if w.IsOn(w.Missed.Node, w.Missed.Call) != follow.Yes {
 		c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}
 		if len(r.Timeline.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
 			c = Cause{Mechanism: evidence.OutdatedLeader, At: w.Missed.Return, suspect: w.Missed.Node}
 		}
-		c.Text = fmt.Sprintf("%s. %s did not store it, and went on without it.", answer, w.Missed.Node)
-		return r.unlessOvertaken(w, c)
+		missed := statement.New(statement.Answer(w.Missed), w.Missed.Node, "answered without it").Dated()
+		missed = missed.And(statement.Files(w.Missed.Call), ", when it was not seen in its files")
+		return r.unlessOvertaken(w, c.saying(answerOf(w), missed))
 	}
 	return r.notApplied(w)
 }
 
-// forgetfulVoter explains the election of a node without a write by a voter that had stored the write, and whose state
-// was replaced since. Its files may still have the key, behind a torn record or before a snapshot.
-func (r *Run) forgetfulVoter(w *timeline.Write, successor timeline.Election, holders []string) Cause {
+// outdatedLeader explains the election of a node without a write. It suspects a voter that had stored the write, and
+// whose state was replaced since. Its files may still have the key, behind a torn record or before a snapshot.
+func (r *Run) outdatedLeader(w *timeline.Write, successor timeline.Election, holders []string) Cause {
+	c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, suspect: successor.Node}
+	c = c.saying(answerOf(w), w.AsNewLeader(successor, "was").Dated())
 	isUnchanged := func(node string) bool { return r.Timeline.OriginOf(node, w.Shown.Return, successor.At) == nil }
-	changed := slices.DeleteFunc(r.votersOf(successor, holders), isUnchanged)
-	if len(changed) != 1 {
-		return Cause{}
+	if changed := slices.DeleteFunc(r.votersOf(successor, holders), isUnchanged); len(changed) == 1 {
+		c.Mechanism = evidence.LostAtRestart
+		c.suspect = changed[0]
+		c.Origin = r.Timeline.OriginOf(changed[0], w.Shown.Return, successor.At)
+		return c.saying(c.Origin.Statement())
 	}
-	o := r.Timeline.OriginOf(changed[0], w.Shown.Return, successor.At)
-	return Cause{
-		Mechanism: evidence.LostAtRestart, At: successor.At, Origin: o, suspect: changed[0],
-		Text: fmt.Sprintf("%s. %s without it, although %s, which had stored it, could vote. %s", r.describeAnswer(w),
-			describeElection(successor), changed[0], o.Describe()),
+	if tail, hasTail := r.Timeline.TailOf(successor.Node, successor.At); hasTail && tail.Term < w.Term {
+		c = c.saying(tailOf(tail))
 	}
+	hasCompacted := func(node string) bool { return node != successor.Node && r.mayHaveCompacted(node, w, successor.At) }
+	voters := r.votersOf(successor, r.Nodes)
+	if others := slices.DeleteFunc(slices.Clone(voters), hasCompacted); len(others) < len(voters) &&
+		!r.Timeline.IsMajorityAt(others, successor.At) {
+		c = c.in(part("how voters compare logs, and whether a compacted log has the last index and term of its snapshot",
+			consensus, snapshot))
+	}
+	return r.unlessOvertaken(w, c)
 }
 
 // votersOf returns those of some nodes that could reach a node when it was elected.
@@ -265,8 +228,8 @@ func (r *Run) votersOf(e timeline.Election, nodes []string) []string {
 func (r *Run) unlessOvertaken(w *timeline.Write, c Cause) Cause {
 	for _, e := range r.Timeline.ElectionsIn(0, w.Op.Call) {
 		if w.Term > 0 && e.Term > w.Term && e.Node != w.Leader {
-			text := fmt.Sprintf("%s, although %s had already won term %d.", r.describeAnswer(w), e.Node, e.Term)
-			c = Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return, Text: text}
+			c = Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return}
+			c = c.saying(answerOf(w), r.lastStatus(w.Leader, w.Op.Call), e.Seen.AsNewLeader("was").Dated())
 			holders := timeline.NodesOf(w.Stores(w.Shown.Return))
 			if followers := lists.Filter(holders, func(node string) bool { return node != w.Leader }); len(followers) == 1 {
 				c.Node = followers[0]
@@ -280,7 +243,6 @@ func (r *Run) unlessOvertaken(w *timeline.Write, c Cause) Cause {
 // neverStored explains a write that never was in the files of a majority. A follower that crashed may have had it in a
 // buffer.
 func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
-	answer := r.describeAnswer(w)
 	for _, crash := range r.Timeline.Crashes(w.Op.Call, w.Missed.Call) {
 		if slices.Contains(holders, crash.Node) || !r.Timeline.Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
 			continue
@@ -289,9 +251,8 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 		if crash.LosesPower {
 			c.Mechanism = evidence.Unsynced
 		}
-		c.Text = fmt.Sprintf("%s. %s could have received it, but was not seen to store it before its %s at %s.", answer,
-			crash.Node, crashName(crash), checkers.Clock(crash.At))
-		return c
+		unseen := statement.New(statement.Files(crash.At), crash.Node, "could have received it, but was not seen to store it")
+		return c.saying(answerOf(w), unseen, crashed(crash))
 	}
 	if r.Timeline.OriginOf(w.Missed.Node, w.Op.Call, w.Missed.Return) != nil && len(w.ReturnedLater()) > 0 {
 		return Cause{} // a snapshot may have hidden the key before a look at the files found it
@@ -301,15 +262,13 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 		return slices.Contains(holders, node) || r.mayHaveCompacted(node, w, w.Missed.Call)
 	})
 	if !r.Timeline.IsMajorityAt(mayHold, w.Shown.Return) {
-		return r.withoutMajority(w, answer+", although no majority had stored it.")
+		return r.withoutMajority(w, qualified(w, ", although no majority was seen to store it"))
 	}
 	successor, found := w.Successor()
 	if !found || slices.Contains(mayHold, successor.Node) {
 		return Cause{}
 	}
-	text := answer + ". " + describeElection(successor) + " without it."
-	c := Cause{Mechanism: evidence.OutdatedLeader, At: successor.At, suspect: successor.Node, Text: text}
-	return r.withCompactedVoter(c, w, successor)
+	return r.outdatedLeader(w, successor, nil)
 }
 
 // mayHaveCompacted reports whether a node could receive a write before it took effect, and has then taken or installed
@@ -322,54 +281,39 @@ func (r *Run) mayHaveCompacted(node string, w *timeline.Write, until time.Durati
 		slices.ContainsFunc(r.Timeline.ChangesOf(node, until), compacts)
 }
 
-// withCompactedVoter points to the snapshot if a leader without a write needed the vote of a node that had compacted
-// its log since that write.
-func (r *Run) withCompactedVoter(c Cause, w *timeline.Write, successor timeline.Election) Cause {
-	hasCompacted := func(node string) bool { return node != successor.Node && r.mayHaveCompacted(node, w, successor.At) }
-	voters := r.votersOf(successor, r.Nodes)
-	compacted := lists.Filter(voters, hasCompacted)
-	if len(compacted) == 0 || r.Timeline.IsMajorityAt(slices.DeleteFunc(voters, hasCompacted), successor.At) {
-		return c
-	}
-	c.Text += " That needed the vote of " + strings.Join(compacted, " or ") + ", which had a snapshot by then."
-	return c.in(part("how voters compare logs, and whether a compacted log has the last index and term of its snapshot",
-		consensus, snapshot))
-}
-
-func crashName(crash timeline.Crash) string {
+func crashed(crash timeline.Crash) statement.Statement {
 	if crash.LosesPower {
-		return "power failure"
+		return statement.New(crash.Record, crash.Node, "had a power failure").Dated()
 	}
-	return "crash"
+	return statement.New(crash.Record, crash.Node, "was stopped by a fault").Dated()
 }
 
-// describeLoss returns the cause for a node that had a committed write, and no longer has it.
-func describeLoss(loss timeline.Copy) Cause {
-	if loss.Crash == nil {
-		text := fmt.Sprintf("%s removed it from its files at %s, while it was running.", loss.Node, checkers.Clock(loss.At))
-		return Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Node: loss.Node, Text: text}
-	}
-	c := Cause{Mechanism: evidence.LostAtRestart, At: loss.Crash.At, Node: loss.Node}
-	c.Text = fmt.Sprintf("%s lost it in the %s at %s", loss.Node, crashName(*loss.Crash), checkers.Clock(c.At))
+// lossOf returns the cause for a node that had a committed write, and no longer has it.
+func lossOf(w *timeline.Write, loss timeline.Copy) Cause {
+	c := Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Node: loss.Node}
+	gone := statement.New(loss.Record, "It", "disappeared from the files of "+loss.Node).Dated()
 	switch {
+	case loss.Crash == nil:
+		return c.saying(answerOf(w), gone)
 	case !loss.Crash.LosesPower:
+		c.Mechanism = evidence.LostAtRestart
 	case loss.WasSynced:
 		c.Mechanism = evidence.UnsyncedSnapshot
-		c.Text += ", although it had synced it once"
+		gone = gone.And(loss.Record, ", which had synced it once")
 	default:
 		c.Mechanism = evidence.Unsynced
-		c.Text += ", which discards what was not synced"
 	}
-	c.Text += "."
-	return c
+	c.At = loss.Crash.At
+	return c.saying(answerOf(w), gone, crashed(*loss.Crash))
 }
 
 // notApplied returns a cause if the node that missed a write has it in its files. It may have skipped the entry, or
 // have replaced it in a log that is only appended to.
 func (r *Run) notApplied(w *timeline.Write) Cause {
 	node := w.Missed.Node
-	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: w.Missed.Node}
-	c.Text = fmt.Sprintf("%s. %s has it in its files, but answered without it.", r.describeAnswer(w), node)
+	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: node}
+	held := statement.New(statement.Files(w.Missed.Call), node, "has it in its files")
+	c = c.saying(answerOf(w), held.And(statement.Answer(w.Missed), ", but answered without it").Dated())
 	var stored time.Duration
 	for _, store := range w.Stores(w.Missed.Call) {
 		if store.Node == node {
@@ -379,26 +323,22 @@ func (r *Run) notApplied(w *timeline.Write) Cause {
 	for _, crash := range r.Timeline.Crashes(stored, w.Missed.Call) {
 		if crash.Node == node {
 			c.Mechanism = evidence.LostAtRestart
-			c.Text += fmt.Sprintf(" It had restarted after its %s at %s.", crashName(crash), checkers.Clock(crash.At))
-			return c
+			return c.saying(crashed(crash))
 		}
 	}
 	tail, hasTail := r.Timeline.TailOf(node, stored)
-	if !hasTail && stored <= w.Shown.Return { // its log matched the leader's, so there was nothing else to apply
-		c.Mechanism = evidence.EntryRemoved
-		c.Text += " It had no conflicting entries, so a later record in its files may have removed this one."
-	}
 	if !hasTail {
+		if stored <= w.Shown.Return { // its log matched the leader's, so there was nothing else to apply
+			c.Mechanism = evidence.EntryRemoved
+		}
 		return c
 	}
-	c.Text += " It may have applied its uncommitted writes" + histories.InTerm(" of term %d", tail.Term) + " instead"
+	c = c.saying(tailOf(tail).And(tail.Record, ", and may have applied them instead"))
 	for _, e := range r.Timeline.ElectionsIn(tail.At, stored) {
 		if e.Node == node {
 			c.Mechanism = evidence.OldEntryCounted
-			c.Text += ", when it led again" + histories.InTerm(" in term %d", e.Term)
-			break
+			return c.saying(e.Seen.AsNewLeader("was").Dated())
 		}
 	}
-	c.Text += "."
 	return c
 }

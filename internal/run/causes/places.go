@@ -41,10 +41,10 @@ func (r *Run) placeOf(f checkers.Finding, v invariants.Violation, at time.Durati
 			return part(p.lookAt+", also while the members change", membership, p.layers[0])
 		}
 	case invariants.Durability:
-		if revealing.Kind != invariants.Boot {
-			return part("which entries a follower acknowledges, and which messages make it truncate its log", replication)
-		} else if other.Candidate != "" {
+		if isAboutVote(v) {
 			return part("where a node stores, restores and clears its vote", consensus, storage)
+		} else if revealing.Kind != invariants.Boot {
+			return part("which entries a follower acknowledges, and which messages make it truncate its log", replication)
 		}
 	case invariants.PersistBeforeSend:
 		if revealing.Kind == invariants.AckSend {
@@ -60,6 +60,11 @@ func (r *Run) placeOf(f checkers.Finding, v invariants.Violation, at time.Durati
 		}
 	}
 	return p
+}
+
+// isAboutVote reports whether a violation is that a node no longer has its durable vote.
+func isAboutVote(v invariants.Violation) bool {
+	return v.Invariant == invariants.Durability && len(v.Events) > 1 && v.Events[len(v.Events)-1].Candidate != ""
 }
 
 // fellWhileRunning reports whether a violation is a term that fell although its node did not restart meanwhile.

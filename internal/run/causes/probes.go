@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // neededFollower explains a healed cluster that accepts no write without one of its nodes. The title names the node
@@ -18,21 +18,14 @@ func (r *Run) neededFollower() Cause {
 	}
 	voters := lists.Union(r.Timeline.VotersAt(demand.Since))
 	others := lists.Filter(voters, func(node string) bool { return node != demand.Node })
-	c := Cause{
-		Text: fmt.Sprintf("Capsize had taken %s away from the healed cluster, and %s did not form a working quorum.",
-			demand.Node, lists.And(others)),
-		Certainty: "possible: the cluster had accepted a write with " + demand.Node, At: demand.Since,
-	}
-	applied := r.lastApplied()
-	var newest uint64
-	for _, index := range applied {
-		newest = max(newest, index)
-	}
+	c := Cause{Certainty: "possible: the cluster had accepted a write with " + demand.Node, At: demand.Since}
+	c = c.saying(statement.New(statement.Event(&demand), "Capsize", "had taken "+demand.Node+
+		" away from the healed cluster, and "+lists.And(others)+" accepted no write"))
+	states := r.lastStates(demand.Since)
 	for _, node := range others {
-		if index, known := applied[node]; known && index < newest {
-			c.Text += fmt.Sprintf(" Before %s, %s had applied only up to %d of %d.", checkers.Clock(demand.Since), node,
-				index, newest)
-			c = c.in(part(catchUp, replication, snapshot))
+		if e, newest := states[node], newestOf(states); e != nil && e.State.At < newest {
+			said := statement.New(statement.Event(e), node, fmt.Sprintf("had applied only %d of %d changes", e.State.At, newest))
+			c = c.saying(said.Dated()).in(part(catchUp, replication, snapshot))
 		}
 	}
 	return c

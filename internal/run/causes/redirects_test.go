@@ -11,7 +11,7 @@ import (
 func TestAFailedWriteThatTookEffectNamesEachNodeThatReceivedIt(t *testing.T) {
 	for first, want := range map[error]string{
 		&histories.NotLeader{Answer: "307"}: "likely: redirected by n2 (not the leader: 307)",
-		histories.ErrNotSent:                "proven: n3 reported a definite failure",
+		histories.ErrNotSent:                "proven: n3 said that the write of 7 had failed",
 	} {
 		failure := histories.Event{Index: 1, Type: histories.Fail, F: "write", Node: "n3"}
 		failure.SetEarlier([]histories.Attempt{histories.AttemptOf("n2", first)})

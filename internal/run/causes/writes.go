@@ -1,16 +1,13 @@
 package causes
 
 import (
-	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -26,60 +23,6 @@ func (r *Run) acknowledgedWrites() []histories.Operation {
 	return lists.Filter(r.Violations[0].Core, func(op histories.Operation) bool {
 		return op.Type == histories.OK && needsQuorum(op)
 	})
-}
-
-// deposedWriter returns a cause if a leader acknowledged a write that it had received after a later term had another
-// leader, so no majority can have accepted it.
-func (r *Run) deposedWriter() Cause {
-	for _, write := range r.acknowledgedWrites() {
-		own, nodes := r.Timeline.ReportsUntil(write.Return)[write.Node], r.Timeline.ReportsUntil(write.Call)
-		later := r.Timeline.StatusAt(write.Node, write.Return)
-		isElectedAgain := later.Role == "leader" && later.Term > own.Term // The poll that shows it may come late.
-		if !own.Up || own.Role != "leader" || own.Restarted || write.Attempts > 1 || isElectedAgain {
-			continue
-		}
-		for _, name := range slices.Sorted(maps.Keys(nodes)) {
-			if other := nodes[name]; name != write.Node && other.Role == "leader" && other.Term > own.Term {
-				return Cause{
-					Text: fmt.Sprintf("%s acknowledged a write as the leader of term %d, while %s led term %d.", write.Node,
-						own.Term, name, other.Term),
-					Certainty: "likely: the roles are from polls of the nodes' status", At: write.Return, Node: write.Node,
-				}.in(part(majorityFirst, server, replication))
-			}
-		}
-	}
-	return Cause{}
-}
-
-// lostInElection returns a cause if the answer of a new leader contradicts a write that an earlier leader had
-// acknowledged. The new leader may be right, because a write that no majority has can be replaced. It gives no advice,
-// because the rules for commits, votes, the repair of logs and restarts can each lose such a write.
-func (r *Run) lostInElection() Cause {
-	for _, write := range r.acknowledgedWrites() {
-		wrong := r.lastAnswer()
-		before := r.leaderDuring(write)
-		after := r.Timeline.ReportsUntil(wrong.Return + timeline.PollDelay)[wrong.Node]
-		if before.Role == "leader" && after.Role == "leader" && wrong.Node != write.Node && after.Term > before.Term &&
-			r.hasVanished(write, wrong.Call) {
-			return Cause{
-				Text: fmt.Sprintf("%s acknowledged a write in term %d that %s, the leader of term %d, does not have.",
-					write.Node, before.Term, wrong.Node, after.Term),
-				Certainty: "possible: no later operation returned its value", At: wrong.Return,
-			}
-		}
-	}
-	return Cause{}
-}
-
-// leaderDuring returns the status of the node that has answered an operation, if that was the leader. A node may answer
-// as the leader before a poll shows that it leads.
-func (r *Run) leaderDuring(op histories.Operation) timeline.Report {
-	for _, at := range []time.Duration{op.Call, op.Return, op.Return + timeline.PollDelay} {
-		if status := r.Timeline.ReportsUntil(at)[op.Node]; status.Role == "leader" {
-			return status
-		}
-	}
-	return timeline.Report{}
 }
 
 // lastAnswer returns the operation whose answer completed the first violation.
@@ -116,11 +59,10 @@ func (r *Run) unsynced() Cause {
 		nodes = append(nodes, f.Nodes...)
 	}
 	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
-	c := Cause{
-		Text: fmt.Sprintf("a write that was acknowledged before the power failure of %s at %s is gone after it, as if "+
-			"an fsync were missing.", strings.Join(nodes, " "), checkers.Clock(failures[0].TookEffect)),
-		Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect,
-	}
+	began, _ := failures[0].Records()
+	said := statement.New(began, "a write", "from before the power failure of "+lists.And(failures[0].Nodes))
+	c := Cause{Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect}
+	c = c.saying(said.Dated().And(statement.Finding(Untimed), " is gone after it, as if an fsync were missing"))
 	if len(nodes) == 1 {
 		c.suspect = nodes[0]
 	}
@@ -134,7 +76,7 @@ func (r *Run) unsynced() Cause {
 // lossesOfData returns the power failures between an acknowledged write and the answer that shows its loss.
 func (r *Run) lossesOfData() []timeline.Fault {
 	for _, write := range r.acknowledgedWrites() {
-		failures := r.powerFailures(write.Call, r.lastAnswer().Return)
+		failures := r.powerFailures(write.Return, r.lastAnswer().Return)
 		isBetween := len(failures) > 0 && write.Call < r.lastAnswer().Call
 		if isBetween && r.hasVanished(write, failures[len(failures)-1].TookEffect) {
 			return failures

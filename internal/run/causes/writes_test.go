@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // missed returns a run in which n1 acknowledges a write of 7 at 5 s, which a read on n2 misses at 10 s.
@@ -20,7 +19,10 @@ func missed(history ...histories.Event) *Run {
 	}
 	return &Run{
 		Nodes: []string{"n1", "n2", "n3"}, Violations: violations, History: history,
-		Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}, "power-failure": {Process: histories.ProcessEnded}},
+		Faults: histories.FaultEffects{
+			"kill":          {Process: histories.ProcessEnded, Silences: true},
+			"power-failure": {Process: histories.ProcessEnded, Silences: true},
+		},
 		TimeOf: func(v invariants.Violation) time.Duration { return v.At },
 	}
 }
@@ -84,26 +86,11 @@ func TestAMissingFsyncIsSuggestedIfAWriteVanishesInAPowerFailure(t *testing.T) {
 	}
 }
 
-func TestTheLeaderThatAcknowledgedAWriteIsBlamedInsteadOfItsSuccessor(t *testing.T) {
-	old := status(1, "n1", "leader", 1)
-	const deposed, replaced = "n1 acknowledged a write as the leader of term 1", "n1 acknowledged a write in term 1 that n2"
-	for name, c := range map[string]struct {
-		history []histories.Event
-		text    string
-	}{
-		"after the next election":  {[]histories.Event{old, status(3, "n2", "leader", 2)}, deposed},
-		"before the next election": {[]histories.Event{old, fault(5, "pause", "", "n1"), status(7, "n2", "leader", 2)}, replaced},
-		"it had stepped down": {
-			[]histories.Event{old, fault(2, "pause", "", "n1"), status(3, "n2", "leader", 2), status(3, "n1", "follower", 2)}, "",
-		},
-		"the write was not lost": {
-			slices.Concat([]histories.Event{old, fault(5, "pause", "", "n1"), status(7, "n2", "leader", 2)}, readOfSeven), "",
-		},
-	} {
-		got := missed(c.history...).Likely()
-		if !strings.HasPrefix(got.Text, c.text) || c.text == "" && strings.Contains(got.Text, "acknowledged") {
-			t.Errorf("%s: %+v", name, got)
-		}
+// n1 may have stepped down long before its next poll, and have passed the write on.
+func TestALateStatusDoesNotMakeANodeADeposedLeader(t *testing.T) {
+	got := missed(status(1, "n1", "leader", 1), status(3, "n2", "leader", 2)).Likely()
+	if got.Node == "n1" || strings.Contains(got.Text, "term 1") {
+		t.Errorf("the cause is %+v", got)
 	}
 }
 
@@ -116,10 +103,6 @@ func TestACauseGivesAdviceOnlyIfTheEvidencePointsThere(t *testing.T) {
 	})
 	oneLeader := []histories.Event{status(1, "n1", "leader", 1)}
 	twoLeaders := []histories.Event{status(1, "n1", "leader", 1), status(7, "n2", "leader", 2)}
-	seenLate := status(5, "n1", "leader", 1)
-	seenLate.Time += timeline.PollDelay / 2
-	lost := missed(seenLate, fault(6, "pause", "", "n1"), status(7, "n2", "leader", 2))
-	lost.Results = different
 	for name, c := range map[string]struct {
 		run          *Run
 		text, advice string // advice is empty if there must be none
@@ -128,10 +111,6 @@ func TestACauseGivesAdviceOnlyIfTheEvidencePointsThere(t *testing.T) {
 		"different states with correct traces": {&Run{Results: traced, History: twoLeaders}, "diverged", "deterministic"},
 		"different states after an election":   {&Run{Results: different, History: twoLeaders}, "diverged", ""},
 		"different states without a status":    {&Run{Results: different}, "diverged", ""},
-		"a write that an election has lost":    {lost, "n2, the leader of term 2, does not have", ""},
-		"a write of a deposed leader": {
-			missed(status(1, "n1", "leader", 1), status(3, "n2", "leader", 2)), "while n2 led", "waits for a majority",
-		},
 	} {
 		got := c.run.Likely()
 		hasAdvice := got.Advice() != ""

@@ -33,6 +33,13 @@ var writeRestarted = demands.Demand{
 	Excuses: demands.NeedsEveryNode,
 }
 
+var learnerRead = demands.Demand{
+	Key: "learner-read", Checker: demands.Progress, Class: demands.Liveness,
+	Met:     "the learner NODE served a read",
+	Unmet:   "the learner NODE serves no read",
+	Excuses: demands.NeedsEveryNode,
+}
+
 // Session is a series of steps that share one source of randomness. It is for one goroutine.
 //
 // A method that takes a step or makes a demand reports whether the session can continue. It cannot continue after an
@@ -72,18 +79,18 @@ func Run(ctx context.Context, m *members.Check, faults []string, checks ...Check
 // were down.
 type Absence struct {
 	fault string
-	// receives is true if the partition cuts only what the node sends.
-	receives bool
 	// State describes the node in a message.
 	State string
+	// begins and ends are the keys of the requests with which the history records the absence.
+	begins, ends string
 }
 
 // These are all kinds of absence.
 var (
-	paused   = Absence{fault: faultspec.ProbePause, State: "paused"}
-	Killed   = Absence{fault: faultspec.ProbeKill, State: "killed"}
-	Isolated = Absence{fault: faultspec.ProbePartition, State: "isolated"}
-	muted    = Absence{fault: faultspec.ProbePartition, receives: true, State: "unable to send"}
+	paused   = Absence{faultspec.ProbePause, "paused", evidence.PauseRequested, evidence.ReturnRequested}
+	Killed   = Absence{faultspec.ProbeKill, "killed", evidence.KillRequested, evidence.RestartRequested}
+	Isolated = Absence{faultspec.ProbePartition, "isolated", evidence.IsolationRequested, evidence.ReturnRequested}
+	muted    = Absence{faultspec.ProbePartition, "unable to send", evidence.MutingRequested, evidence.ReturnRequested}
 )
 
 // May reports whether the session may use a fault.
@@ -157,16 +164,15 @@ func (s *Session) BringAllBack(ctx context.Context) {
 }
 
 func (s *Session) setAbsent(ctx context.Context, node string, how Absence, absent bool) error {
-	if absent && how != Killed {
-		s.Record(evidence.Request(evidence.SilenceRequested, node))
+	request := how.ends
+	if absent {
+		request = how.begins
 	}
+	s.Record(evidence.Request(request, node))
 	switch how {
 	case paused:
 		return s.Cluster.SetPaused(ctx, node, absent)
 	case Killed:
-		if !absent {
-			s.Record(evidence.Request(evidence.RestartRequested, node))
-		}
 		return s.Cluster.SetKilled(ctx, node, absent)
 	}
 	var cuts []faultspec.Pair
@@ -247,21 +253,17 @@ func (s *Session) FindReaders(ctx context.Context) {
 
 // DemandIdleCatchUp demands that nodes catch up, and then serve a read, although nobody writes.
 func (s *Session) DemandIdleCatchUp(ctx context.Context, after string, nodes ...string) bool {
-	if s.Can.State == nil && !s.AllServeReads {
-		return true
-	}
 	return lists.All(nodes, func(node string) bool {
-		return s.Demand(ctx, probe.IdleCatchUp, node, after, func() error {
-			if s.Can.State != nil {
-				err := s.awaitCatchUp(ctx, node)
-				if err != nil || !s.AllServeReads {
-					return err
-				}
-			}
-			if err := s.Requests.Demand(ctx, []string{node}, s.Patience(), s.Requests.Read); err != nil {
-				return fmt.Errorf("it serves no read: %w", err)
-			}
-			return nil
+		catchesUp := func() error { return s.awaitCatchUp(ctx, node) }
+		if s.Can.State != nil && !s.Demand(ctx, probe.IdleCatchUp, node, after, catchesUp) {
+			return false
+		}
+		read := probe.IdleRead
+		if s.Members.Requested.Is(node, faultspec.Learner) {
+			read = learnerRead
+		}
+		return !s.AllServeReads || s.Demand(ctx, read, node, after, func() error {
+			return s.Requests.Demand(ctx, []string{node}, s.Patience(), s.Requests.Read)
 		})
 	})
 }

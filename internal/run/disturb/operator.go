@@ -152,9 +152,11 @@ func (s *Session) ChangeVote(ctx context.Context, op clusters.MemberOp, node str
 	change := func(ctx context.Context) error {
 		return s.Members.Change(ctx, clusters.MemberChange{Op: op, Node: node})
 	}
+	request := evidence.PromotionRequested
 	if op == clusters.DemoteMember {
-		s.Record(evidence.Request(evidence.DemotionRequested, node))
+		request = evidence.DemotionRequested
 	}
+	s.Record(evidence.Request(request, node))
 	var err error
 	if op == clusters.PromoteMember && len(s.absent) == 0 {
 		ended := s.Demand(ctx, ChangeEnds, node, "it was demoted, and all nodes were up", func() error {
@@ -179,6 +181,7 @@ func (s *Session) ChangeVote(ctx context.Context, op clusters.MemberOp, node str
 		})
 	})
 	if known {
+		s.Record(evidence.Request(evidence.VoteChanged, node))
 		return s.MayProbe(ctx)
 	}
 	// Some followers learn of a commit only with the next entry. After a write, a node with the old list is wrong.

@@ -42,11 +42,19 @@ const RequestEvent = "requested"
 
 // The keys of a [RequestEvent].
 const (
-	TransferRequested = "transfer"
-	RemovalRequested  = "remove"
-	DemotionRequested = "demote"
-	RestartRequested  = "restart"
-	SilenceRequested  = "silence" // the node is paused, or its messages are dropped
+	TransferRequested  = "transfer"
+	RemovalRequested   = "remove"
+	DemotionRequested  = "demote"
+	PromotionRequested = "promote"
+	VoteChanged        = "vote-changed" // the last demotion or promotion of the node has taken effect
+	KillRequested      = "kill"
+	RestartRequested   = "restart"
+	PauseRequested     = "pause"
+	IsolationRequested = "isolate"
+	MutingRequested    = "mute"   // what the node sends is dropped
+	ReturnRequested    = "return" // the pause, the isolation or the muting ends
+	// SilenceRequested stands for a pause, an isolation or a muting in older histories, which do not record its end.
+	SilenceRequested = "silence"
 )
 
 // Request returns a [RequestEvent].

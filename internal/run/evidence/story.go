@@ -52,6 +52,8 @@ type Move struct {
 	Key  string // of its event
 	Node string // that it accuses, if any
 	Text string
+	// Index is that of its event in the history.
+	Index int
 }
 
 // String returns the sentence of a move. That of an observation begins with its result.
@@ -103,7 +105,7 @@ func Attempts(events []histories.Event) (attempts []Attempt) {
 			last.Outcome = e.Key
 			last.Why = e.Error
 		default:
-			last.Moves = append(last.Moves, Move{At: e.Time, Key: e.Key, Node: e.Node, Text: e.Error})
+			last.Moves = append(last.Moves, Move{At: e.Time, Key: e.Key, Node: e.Node, Text: e.Error, Index: e.Index})
 		}
 	}
 	return attempts

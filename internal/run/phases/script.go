@@ -99,6 +99,7 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 	} else if env.Statuses.Ask != nil || env.ReadsLogs() {
 		c.Status = r.latestStatus
 		c.AsksNodes = env.Can.Status != nil || env.Can.ClientStatus && env.Groups.Count <= 1
+		c.StaleStatuses = env.Can.Status == nil
 	}
 	if env.Can.Membership != nil {
 		c.Transfer = r.Members.Transfer

@@ -45,6 +45,12 @@ var (
 		Unmet:   "the node NODE does not catch up in an idle cluster",
 		Excuses: demands.NeedsEveryNode,
 	}
+	IdleRead = demands.Demand{
+		Key: "idle-read", Checker: demands.Progress, Class: demands.Liveness,
+		Met:     "NODE served a read without further writes",
+		Unmet:   "the node NODE serves no read in an idle cluster",
+		Excuses: demands.NeedsEveryNode,
+	}
 )
 
 // Subject says of whom a demand was made, and from when on. Node and Group may be empty.
@@ -137,13 +143,14 @@ func (d *Demands) WriteWithout(ctx context.Context, demand demands.Demand, subje
 	var err error
 	met := false
 	for _, node := range absent {
-		d.env.Record(evidence.Request(evidence.SilenceRequested, node))
+		d.env.Record(evidence.Request(evidence.PauseRequested, node))
 		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, true))
 	}
 	if err == nil {
 		met = d.Write(ctx, demand, subject, schedule.Without(d.env.Nodes, absent))
 	}
 	for _, node := range absent {
+		d.env.Record(evidence.Request(evidence.ReturnRequested, node))
 		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, false))
 	}
 	d.env.NoteError(ctx, "the probes of the nodes ended at "+subject, err)

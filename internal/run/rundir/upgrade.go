@@ -23,11 +23,19 @@ func (r *Run) upgrade() {
 	for node := range r.Logs {
 		r.completeTails(node)
 	}
+	upgradeNotes(r.Facts.Notes)
 	if len(r.Facts.Failures) != len(r.Facts.Problems) {
 		r.Facts.Failures = nil
 		for _, text := range r.Facts.Problems {
 			r.Facts.Failures = append(r.Facts.Failures, upgradeProblem(text, r.History.Events))
 		}
+	}
+}
+
+// upgradeNotes removes a claim that earlier releases made after any check that had failed.
+func upgradeNotes(notes []string) {
+	for i, note := range notes {
+		notes[i] = strings.TrimPrefix(note, "the cluster did not recover: ")
 	}
 }
 
@@ -39,6 +47,9 @@ const releasedJoinErrors = `error validating peerURLs|member count is unequal|un
 func (r *Run) upgradeEvent(e *histories.Event) {
 	if f := e.Fault; f != nil && f.Phase == histories.Missed && strings.HasPrefix(e.Error, "did not take effect") {
 		f.NoEffect = true
+	}
+	if e.F == histories.Probed && e.Key == histories.IdleCatchUp && strings.Contains(e.Error, ": it serves no read: ") {
+		e.Key = "idle-read"
 	}
 	if e.Process != histories.Observer || e.F != histories.Exited || e.Exit != nil || r.Facts.Virtual {
 		return
@@ -80,6 +91,7 @@ var appliedTwicePattern = lazy.Compile(` took effect twice: .* has revision \d+,
 
 // upgrade adds the typed fields that the verdict of an earlier release lacks.
 func (j *Judgement) upgrade() {
+	upgradeNotes(j.Notes)
 	for _, result := range j.Results {
 		switch e := result.Evidence.(type) {
 		case *checkers.LinearizabilityEvidence:

@@ -5,59 +5,91 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
-// origin returns the events of the change on which the cause of a failure rests, before its last event.
-func origin(f Failure, last event) []event {
-	if f.Origin == nil {
-		return nil
-	}
-	return lists.Map(f.Origin.Changes(), func(change timeline.Change) event {
-		change.At = min(change.At, last.at)
-		return changeEvent(change, essential)
-	})
-}
+// maxChangeSteps is how many of the required changes have a step of their own, and maxListed is how many earlier ones
+// the step before them lists.
+const maxChangeSteps, maxListed = 4, 40
 
-// changesIn returns the requests, the changes of the members and the installed snapshots of a period, without their
-// importance. If a failure is that of a single node, it adds that node's restarts and its other snapshots.
-func (c *teller) changesIn(from, until time.Duration, failed []string) (events []event) {
-	for _, e := range timeline.RequestsOf(c.Timeline) {
-		events = append(events, event{at: e.At, text: e.Node + " " + e.Does, nodes: []string{e.Node}, isChange: true})
+// required returns the changes on which the cause rests, every restart of the nodes in the title, and every change of
+// the members, until the last event.
+func (c *teller) required(f Failure, last event) (events []event) {
+	named := append(strings.FieldsFunc(f.Title, func(r rune) bool { return strings.ContainsRune(" (),:", r) }), f.Node)
+	changes := lists.Filter(c.changes(last.at()), func(one timeline.Change) bool {
+		isOwnRestart := one.Kind == timeline.Restart && slices.Contains(append(named, last.nodes...), one.Node)
+		return (isOwnRestart || one.Kind == timeline.MemberChange) && one.Record.Compare(last.Record()) <= 0
+	})
+	slices.SortStableFunc(changes, func(a, b timeline.Change) int { return a.Record.Compare(b.Record) })
+	if folded := len(changes) - maxChangeSteps; folded > 1 {
+		events = append(events, listing(changes[:folded]))
+		changes = changes[folded:]
 	}
-	for _, node := range c.Nodes {
-		for _, change := range c.ChangesOf(node, until) {
-			isOwn := slices.Equal(failed, []string{node}) && change.Kind != timeline.Damage // its fault has an event
-			if isOwn || change.Kind == timeline.MemberChange || change.Kind == timeline.Installation {
-				events = append(events, changeEvent(change, 0))
-			}
+	for _, one := range changes {
+		e := changeEvent(one, essential)
+		e.isExtra = true
+		events = append(events, e)
+	}
+	if f.Origin == nil {
+		return events
+	}
+	for _, one := range f.Origin.Changes() {
+		if e := changeEvent(one, essential); !slices.ContainsFunc(events, e.isSame) {
+			events = append(events, e)
 		}
 	}
-	return lists.Filter(events, func(e event) bool { return from <= e.at && e.at <= until })
+	return events
+}
+
+// listing returns one event for several changes, at the last of them.
+func listing(changes []timeline.Change) event {
+	lead := "So far there were " + words.Plural(len(changes), "restart") + " or changes of the members"
+	said := statement.New(changes[len(changes)-1].Record, "", lead)
+	said = said.Then(lists.Map(changes[max(0, len(changes)-maxListed):], timeline.Change.Past)...)
+	return event{Statement: said, importance: essential, isExtra: true, isChange: true}
+}
+
+// changes returns the requests, and the changes of all nodes until a time.
+func (c *teller) changes(until time.Duration) []timeline.Change {
+	all := c.RequestedChanges()
+	for _, node := range c.Nodes {
+		all = append(all, c.ChangesOf(node, until)...)
+	}
+	return all
+}
+
+func changeEvent(one timeline.Change, i importance) event {
+	return event{Statement: one.Told(), nodes: []string{one.Node}, importance: i, isChange: true, topic: one.Does()}
+}
+
+func (e event) isSame(other event) bool {
+	return e.topic == other.topic && e.Record() == other.Record()
 }
 
 // withShared adds the events that the failed tests have in common, with the lines that the nodes have logged. One that
-// the story has already only gets its line.
+// the story has already only gets its line. A shared election is told by its poll alone, because its time is a guess.
 func withShared(events []event, shared []evidence.SharedEvent) []event {
 	for _, s := range shared {
 		at := slices.IndexFunc(events, func(e event) bool {
-			return s.Kind != "" && e.isChange && !e.isCrash && !e.isShared && e.at == s.At && slices.Contains(e.nodes, s.Node)
+			isSame := strings.HasPrefix(s.Node+" "+s.Does, e.topic) && s.At <= e.at() && e.at() <= s.At+time.Second
+			return s.Kind != "" && e.topic != "" && !e.isShared && (isSame || e.at() == s.At && slices.Contains(e.nodes, s.Node))
 		})
+		if at < 0 && s.Line == "" {
+			continue // The list of shared events has it, and nothing shows its place among the steps.
+		}
 		if at < 0 {
 			at = len(events) - 1 // so it precedes a failure of the same moment
-			events = slices.Insert(events, at, event{at: s.At, nodes: []string{s.Node}, isChange: true})
+			events = slices.Insert(events, at, event{nodes: []string{s.LoggedBy}, isChange: true})
 		}
-		if text := s.Node + " " + s.Does; s.Kind != "" && strings.HasPrefix(text, events[at].text) {
-			events[at].text = text // it says more
-		}
-		events[at].isExtra = true
-		events[at].importance = essential
-		events[at].isShared = true
+		e := &events[at]
+		e.isExtra, e.isShared, e.importance = true, true, essential
 		if s.Line != "" {
-			events[at].line = s.LoggedBy + ` logs "` + words.Short(s.Line, maxLine) + `"`
+			e.Statement = e.Then(statement.New(statement.Comparison(s.At), s.LoggedBy, `logs "`+words.Short(s.Line, maxLine)+`"`))
 		}
 	}
 	return events
@@ -72,16 +104,10 @@ func (c *teller) interruption(before time.Duration) []event {
 	if !found {
 		return nil
 	}
-	return []event{{at: move.At, text: words.Capitalized(move.Text), importance: essential, isChange: true, isExtra: true}}
+	shown := statement.Event(&histories.Event{Index: move.Index, Time: move.At})
+	said := statement.New(shown, "", words.Capitalized(move.Text))
+	return []event{{Statement: said, importance: essential, isChange: true, isExtra: true}}
 }
-
-func changeEvent(change timeline.Change, i importance) event {
-	return event{
-		at: change.At, text: change.Does(), nodes: []string{change.Node}, importance: i, isChange: true, fault: change.Fault,
-	}
-}
-
-func (e event) isSame(other event) bool { return e.text == other.text && e.fault == other.fault }
 
 // blaming marks no other node as wrong than the one that the title names, if the story has a wrong event of that node.
 func blaming(node string, events []event) []event {
@@ -91,39 +117,6 @@ func blaming(node string, events []event) []event {
 	}
 	for i := range events {
 		events[i].isWrong = isOwn(events[i])
-	}
-	return events
-}
-
-// withLastChanges makes sure that a story has the last restart and the last change of membership of the node at which
-// its failure shows. For a story that follows a write, only those after the beginning of the write count.
-func (c *teller) withLastChanges(events []event, last event, w *write) []event {
-	if len(last.nodes) != 1 {
-		return events
-	}
-	since, _ := c.Beginning(last.at)
-	if w != nil {
-		since = w.Op.Call
-	}
-	latest := make(map[timeline.ChangeKind]timeline.Change)
-	for _, change := range c.ChangesOf(last.nodes[0], last.at) {
-		if since <= change.At && change.At <= last.at {
-			latest[change.Kind] = change
-		}
-	}
-	for _, kind := range []timeline.ChangeKind{timeline.Restart, timeline.MemberChange} {
-		change, happened := latest[kind]
-		if !happened {
-			continue
-		}
-		e := changeEvent(change, essential)
-		e.isExtra = true
-		switch at := slices.IndexFunc(events, e.isSame); {
-		case at < 0:
-			events = slices.Insert(events, len(events)-1, e) // so it precedes a failure of the same moment
-		case events[at].importance < essential:
-			events[at].importance = essential
-		}
 	}
 	return events
 }

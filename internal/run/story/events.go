@@ -1,16 +1,18 @@
 package story
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -23,48 +25,46 @@ var wrongAnswers = []evidence.Mechanism{
 // events returns what happened to a write, without the elections and the faults. The last event is the wrong answer.
 func (w *write) events(f Failure) (events []event) {
 	c, m := w.c, f.Mechanism
-	add := func(at time.Duration, node, text string, i importance, isWrong bool) {
-		e := event{at: at, text: node + " " + text, nodes: []string{node}, importance: i, isWrong: isWrong}
-		events = append(events, e)
+	add := func(on timeline.Copy, does, did string, i importance, isWrong bool) {
+		said := statement.Told(on.Record, on.Node, does, did)
+		events = append(events, event{Statement: said, nodes: []string{on.Node}, importance: i, isWrong: isWrong})
 	}
-	if tail, has := c.TailOf(w.tailOwner(m), w.Op.Call); has {
-		events = append(events, tailEvent(tail))
+	successor, _ := w.Successor()
+	tailOwners := map[evidence.Mechanism]string{ // whose uncommitted entries matter
+		evidence.StaleMatchIndex: w.Leader, evidence.OutdatedLeader: successor.Node,
+		evidence.NotApplied: w.Missed.Node, evidence.OldEntryCounted: w.Missed.Node,
 	}
+	events = c.tails([]string{tailOwners[m]}, w.Op.Call)
 	name := w.Name()
 	if _, waits := w.Rival(); waits || !w.IsAcknowledged() {
-		at, verb := w.Op.Call, "receives "
-		if stores := w.Stores(w.Shown.Return); len(stores) > 0 && stores[0].Node == w.Leader {
-			at, verb = stores[0].At, "stores "
-		}
-		if c.StopAt(w.Leader, at) == nil {
-			add(at, w.Leader, verb+name+histories.InTerm(" in term %d", w.Term), essential, false)
-			name = "the write"
-		}
+		said := statement.New(statement.Request(w.Op), "A client", "begins "+name)
+		events = append(events, event{Statement: said, importance: essential})
+		name = "the write"
 	}
 	hasIt := w.IsOn(w.Missed.Node, w.Missed.Call) == follow.Yes
 	isPremature := slices.Contains(wrongAnswers, m) && (m != evidence.OldEntryCounted || !hasIt) ||
 		m == evidence.NotApplied && !w.c.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
-	showing := w.showing(name)
-	events = append(events, c.answerEvent(w.Shown, showing, isPremature))
+	showing := "answers a read that shows " + name
+	if w.IsAcknowledged() {
+		showing = "acknowledges " + name
+	}
+	e := c.answerEvent(w.Shown, showing, isPremature)
+	e.Statement = e.And(statement.Files(w.Shown.Return), w.holders())
 	if unsynced := w.unsyncedCopies(); m == evidence.Unsynced && len(unsynced) > 0 {
-		e := &events[len(events)-1]
-		e.text += ", before an fsync on " + lists.And(unsynced)
+		e.Statement = e.And(statement.Files(w.Shown.Return), ", before an fsync on "+lists.And(unsynced))
 		e.nodes, e.isWrong = unsynced, true
 	}
-	if m == evidence.OverwrittenRequest { // the answer follows the message that deposes the node
-		events[len(events)-1].seenAt = w.Shown.Return + timeline.PollDelay/2
-	}
+	events = append(events, e)
 	for _, store := range w.Stores(w.Missed.Call) {
-		if store.Node == w.Missed.Node && store.At > w.Shown.Return {
-			add(store.At, store.Node, "stores the write", relevant, false)
-		}
-		if store.Node == f.Node && m == evidence.OldLeaderAccepted {
-			add(store.At-1, store.Node, "accepts a write of the leader of an old term", essential, true)
+		if isWrong := store.Node == f.Node && m == evidence.OldLeaderAccepted; isWrong {
+			add(store, "stores the write", "stored the write", essential, true)
+		} else if store.Node == w.Missed.Node && store.At > w.Shown.Return {
+			add(store, "stores the write", "stored the write", relevant, false)
 		}
 	}
 	for _, loss := range w.Losses() {
 		if loss.Crash == nil && m == evidence.EntryRemoved && loss.Node == w.Missed.Node {
-			add(loss.At, loss.Node, "removes the write from its files", essential, true)
+			add(loss, "removes the write from its files", "removed the write from its files", essential, true)
 		}
 	}
 	missing := "answers a " + w.Missed.F + " without the write"
@@ -81,16 +81,17 @@ func (w *write) events(f Failure) (events []event) {
 // stopped by then cannot be its subject. Either the answer was under way, or the client has gone on to another node
 // without saying to which.
 func (c *teller) answerEvent(op histories.Operation, does string, isWrong bool) event {
-	e := event{at: op.Return, importance: essential, isWrong: isWrong}
-	switch stop := c.StopAt(op.Node, op.Return); {
+	e := event{importance: essential, isWrong: isWrong}
+	who := checkers.NodeOf(op)
+	switch stop := c.StopWhen(op.Node, statement.Answer(op)); {
 	case stop == nil:
-		e.text = checkers.NodeOf(op) + " " + does
 		e.nodes = []string{op.Node}
-	case stop.IsActive(op.Call):
-		e.text = "Another node than " + op.Node + " " + does
+	case stop.IsActiveWhen(statement.Request(op)):
+		who = "Another node than " + op.Node
 	default:
-		e.text = "A reply to a request that was sent before " + op.Node + " stopped arrives, and " + does
+		who = "A reply to a request that was sent before " + op.Node + " stopped arrives, and"
 	}
+	e.Statement = statement.New(statement.Answer(op), who, does)
 	return e
 }
 
@@ -108,71 +109,55 @@ func (w *write) unsyncedCopies() []string {
 	return lists.Filter(w.c.Nodes, func(node string) bool { return w.copyOn(node, w.Shown.Return) == Unsynced })
 }
 
-// tailOwner returns the node whose uncommitted entries matter to a mechanism; "" if there is none.
-func (w *write) tailOwner(m evidence.Mechanism) string {
-	switch m {
-	case evidence.StaleMatchIndex:
-		return w.Leader
-	case evidence.NotApplied, evidence.OldEntryCounted:
-		return w.Missed.Node
-	case evidence.OutdatedLeader:
-		successor, _ := w.Successor()
-		return successor.Node
-	}
-	return ""
-}
-
-// showing describes the answer that showed the write, and who had stored it by then.
-func (w *write) showing(name string) string {
-	text := "shows " + name + " to a read"
-	if w.Effect.Kind != timeline.Removes {
-		text = "returns " + name + " to a read"
-	}
-	if w.IsAcknowledged() {
-		text = "acknowledges " + name
-	}
-	holders := timeline.NodesOf(w.Stores(w.Shown.Return))
-	switch {
+// holders says in a clause who had stored the write at that answer. A look at the files may have come too late to tell.
+func (w *write) holders() string {
+	stores := w.Stores(w.Shown.Return)
+	nodes := lists.And(timeline.NodesOf(stores))
+	isLate := func(c timeline.Copy) bool { return c.Record.Compare(statement.Files(w.Shown.Return)) > 0 }
+	switch isMajority := w.c.IsMajorityAt(timeline.NodesOf(stores), w.Shown.Return); {
 	case !w.IsFollowed:
-		return text
-	case len(holders) == 0:
-		return text + ", which no node has stored"
-	case len(holders) == len(w.c.Nodes):
-		return text + ", which all nodes have stored"
-	case w.c.IsMajorityAt(holders, w.Shown.Return):
-		return text + ", which " + lists.And(holders) + " have stored"
+		return ""
+	case len(stores) == 0:
+		return ", which no node was seen to have stored"
+	case slices.ContainsFunc(stores, isLate):
+		return ", which at most " + nodes + " can have stored"
+	case isMajority:
+		return ", which is stored on " + nodes
 	}
-	return text + ", which is stored only on " + lists.And(holders)
+	return ", which is stored only on " + nodes
 }
 
 // ending returns the last events of a failure that is not about one write. A run without a script has them only for a
 // stall, two leaders, different states, a failure of a known node, or one with shared events, because nothing selects
 // the faults that matter to another one.
 func (c *teller) ending(f Failure) []event {
-	last := event{at: min(f.At, c.End()), text: f.Title, importance: essential, isWrong: true}
+	found := f.Finding
+	last := event{Statement: statement.New(statement.Finding(min(f.At, c.End())), "", f.Title)}
+	last.importance, last.isWrong = essential, true
 	if f.Node != "" {
 		last.nodes = []string{f.Node}
 	}
-	switch found := f.Finding; {
+	switch outage := statement.Outage(found.From, min(found.To, c.End())); {
 	case found.Conflict != nil && f.Denied.Node != "":
 		return c.denial(f, *found.Conflict)
 	case found.LastStep != "":
-		last.at = min(found.To, c.End())
-		last.text = found.LastStep
-		if found.Stall == nil {
-			return []event{last}
-		}
-		last.nodes = found.Stall.Nodes
+		last.Statement = statement.New(outage, "", found.LastStep)
+		last.nodes = cmp.Or(found.Stall, &checkers.Stall{Nodes: last.nodes}).Nodes
 		return append(c.tails(last.nodes, found.From), last)
+	case found.Class == checkers.ClassLiveness && found.From > 0:
+		last.Statement = statement.New(outage, "From "+checkers.Clock(found.From)+" on:", f.Title)
+		return []event{last}
 	case found.Difference != nil:
 		// Nothing shows when the states began to differ, so the story has the recent elections and faults.
-		return append(c.tails(found.Nodes, last.at), last)
+		return append(c.tails(found.Nodes, last.at()), last)
 	case found.Leaders != nil:
 		if leaders := c.LeadersOf(found.Leaders.Term); len(leaders) > 1 {
-			return []event{electionEvent(leaders[0], essential), secondElection(leaders[1])}
+			again := electionEvent(leaders[1], essential)
+			again.Statement, again.isWrong = again.And(again.Record(), " too"), true
+			return []event{electionEvent(leaders[0], essential), again}
 		}
 	}
-	if _, isScript := c.Beginning(last.at); !isScript && len(f.Shared) == 0 && f.Node == "" {
+	if _, isScript := c.Beginning(last.at()); !isScript && len(f.Shared) == 0 && f.Node == "" {
 		return nil
 	}
 	return []event{last}
@@ -183,121 +168,87 @@ func (c *teller) denial(f Failure, v checkers.Violation) []event {
 	reader, _ := v.SubjectOperation()
 	name := "the write of " + histories.Int(timeline.EffectOf(f.Denied).Value).String()
 	returned := c.answerEvent(reader, "returns that value", f.Node == "")
-	returned.at = v.At
 	returned.nodes = nil
 	return []event{c.answerEvent(f.Denied, "says that "+name+" has had no effect", f.Node != ""), returned}
 }
 
-// tails returns the events at which some nodes got uncommitted entries, which a leader must replace before it serves.
+// tails returns the events at which some nodes got writes that they could not commit, which a leader must replace.
 func (c *teller) tails(nodes []string, before time.Duration) (events []event) {
 	for _, node := range nodes {
 		if tail, has := c.TailOf(node, before); has {
-			events = append(events, tailEvent(tail))
+			said := statement.New(tail.Record, node, "gets writes while it is cut off, and leaves "+
+				strconv.Itoa(tail.Writes)+" unacknowledged")
+			events = append(events, event{Statement: said, nodes: []string{node}, importance: relevant})
 		}
 	}
 	return events
 }
 
-func tailEvent(t timeline.Tail) event {
-	text := fmt.Sprintf("%s accepts %s%s that it cannot commit", t.Node, words.Plural(t.Writes, "write"),
-		histories.InTerm(" in term %d", t.Term))
-	return event{at: t.At, text: text, nodes: []string{t.Node}, importance: relevant}
-}
-
 func electionEvent(e timeline.Election, i importance) event {
-	text := e.Node + " is elected" + histories.InTerm(" in term %d", e.Term)
-	return event{at: e.At, text: text, nodes: []string{e.Node}, importance: i, isChange: true}
+	said := e.Seen.AsNewLeader("is")
+	return event{Statement: said, nodes: []string{e.Node}, importance: i, isChange: true, topic: e.Node + " is elected"}
 }
 
-// secondElection returns the event of an election in a term that has had one before.
-func secondElection(e timeline.Election) event {
-	again := electionEvent(e, essential)
-	again.isWrong = true
-	if e.IsUnpolled {
-		again.text = fmt.Sprintf("%s serves in term %d, which has a second leader now", e.Node, e.Term)
-	} else {
-		again.text += " too"
-	}
-	return again
-}
-
-// background returns the elections and the faults around some events, of which the last one is the failure. w may be
-// nil.
+// background returns the elections, the faults and the changes around some events, of which the last one is the
+// failure. w may be nil.
 func (c *teller) background(events []event, w *write, failure Failure) (more []event) {
 	m := failure.Mechanism
-	first := slices.MinFunc(events, func(a, b event) int { return int(a.at - b.at) }).at
 	last := events[len(events)-1]
+	first := slices.Min(lists.Map(lists.Filter(events, func(e event) bool { return !e.isExtra }), event.at))
 	since, _ := c.Beginning(min(first, failure.At))
-	importanceAt := func(at time.Duration) importance {
-		if at < first {
-			return earlier
-		}
-		return between
+	for _, shared := range failure.Shared {
+		since = min(since, shared.At-1)
 	}
-	for _, election := range c.ElectionsIn(since, last.at) {
-		e := electionEvent(election, importanceAt(election.At))
-		if w != nil {
-			e = w.aboutElection(e, election, m)
+	rated := func(e event) event {
+		e.importance = between
+		if e.at() < first {
+			e.importance = earlier
 		}
-		if leaders := c.LeadersOf(election.Term); len(leaders) > 1 && slices.Contains(twoLeaders, m) {
-			e = electionEvent(election, essential)
-			if election != leaders[0] {
-				e = secondElection(election)
-			}
+		if slices.ContainsFunc(e.nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
+			e.importance++
 		}
-		if !slices.ContainsFunc(events, func(told event) bool { return told.isChange && told.at == e.at }) {
+		return e
+	}
+	add := func(e event) {
+		if e.Record().Exists() && e.Record().Compare(last.Record()) <= 0 && !slices.ContainsFunc(events, e.isSame) {
+			more = slices.DeleteFunc(more, func(told event) bool { return told.topic == e.topic && told.importance < relevant })
 			more = append(more, e)
 		}
 	}
 	for i := range c.Faults {
 		f := &c.Faults[i]
-		if slices.ContainsFunc(events, func(told event) bool { return told.fault == f && told.at == f.TookEffect }) {
-			continue
-		}
-		at, hasBegun := timeline.BeginningOf(f)
-		e := event{at: at, text: c.describeFault(f), nodes: f.Nodes, isChange: true}
-		e.importance = importanceAt(e.at)
-		e.isCrash = c.Effects.Of(f.Kind).Process == histories.ProcessEnded
-		if slices.ContainsFunc(f.Nodes, func(node string) bool { return slices.Contains(last.nodes, node) }) {
-			e.importance++
-		}
-		if m == evidence.ForgottenVote && c.followsElection(f) {
+		e := rated(c.faultEvent(f))
+		if m == evidence.ForgottenVote && c.Effects.Of(f.Kind).Process == histories.ProcessEnded {
 			e.importance = relevant
 		}
 		if o := failure.Origin; o != nil && o.Fault == f && f.LosesPower {
 			e.importance = essential
-			since = min(since, e.at)
 		}
 		if w != nil {
 			e = w.aboutFault(e, m)
 		}
-		if hasBegun && e.text != "" && since <= e.at && e.at <= last.at {
-			more = slices.DeleteFunc(more, func(told event) bool { return told.text == e.text && told.importance < relevant })
+		if since <= e.at() || e.importance == essential {
+			add(e)
+		}
+	}
+	for _, one := range c.changes(last.at()) {
+		// The path of a write needs the room of the other changes, and the fault of a damage has an event.
+		isOwn := w == nil && slices.Equal(last.nodes, []string{one.Node}) && one.Kind != timeline.Damage
+		if since <= one.At && one.Kind != timeline.Restart && (isOwn || one.Kind == 0 || one.Kind == timeline.Installation) {
+			add(rated(changeEvent(one, 0)))
+		}
+	}
+	// The poll of an election can follow the failure, and the story then ends with that poll.
+	for _, election := range c.ElectionsIn(since, last.at()) {
+		e := rated(electionEvent(election, 0))
+		if w != nil {
+			e = w.aboutElection(e, election, m)
+		}
+		if !slices.ContainsFunc(events, e.isSame) {
 			more = append(more, e)
 		}
 	}
-	var failed []string
-	if w == nil { // otherwise the path of the write needs the room
-		failed = last.nodes
-	}
-	for _, e := range c.changesIn(since, failure.At, failed) {
-		e.importance = importanceAt(e.at)
-		if slices.Contains(last.nodes, e.nodes[0]) {
-			e.importance++
-		}
-		if !slices.ContainsFunc(events, e.isSame) {
-			more = append(slices.DeleteFunc(more, e.isSame), e)
-		}
-	}
 	return more
-}
-
-var twoLeaders = []evidence.Mechanism{evidence.TwoLeaders, evidence.ForgottenVote}
-
-// followsElection reports whether a fault is a crash soon after an election, when a vote still matters.
-func (c *teller) followsElection(f *timeline.Fault) bool {
-	return c.Effects.Of(f.Kind).Process == histories.ProcessEnded &&
-		len(c.ElectionsIn(f.TookEffect-time.Second, f.TookEffect+timeline.PollDelay)) > 0
 }
 
 // aboutElection adds to the event of an election what it means for the write.
@@ -305,9 +256,7 @@ func (w *write) aboutElection(e event, election timeline.Election, m evidence.Me
 	if election.At < w.Op.Call || election.Node == w.Leader && election.Term == w.Term {
 		return e
 	}
-	if w.IsOn(election.Node, election.At) == follow.No {
-		e.text += " without the write"
-	}
+	e.Statement = w.AsNewLeader(election, "is")
 	successor, _ := w.Successor()
 	rival, _ := w.Rival()
 	isOfActor := election == successor || election == rival || election.Node == w.Missed.Node
@@ -323,14 +272,13 @@ func (w *write) aboutElection(e event, election timeline.Election, m evidence.Me
 
 // aboutFault adds to the event of a fault which nodes have lost the write at it.
 func (w *write) aboutFault(e event, m evidence.Mechanism) event {
-	losses := lists.Filter(w.Losses(), func(loss timeline.Copy) bool { return loss.Crash != nil && loss.Crash.At == e.at })
-	// Another fault, such as a partition, can begin at the moment of the crash.
-	losses = lists.Filter(losses, func(loss timeline.Copy) bool { return slices.Contains(e.nodes, loss.Node) })
-	if len(losses) == 0 || e.text == "" {
+	losses := lists.Filter(w.Losses(), func(loss timeline.Copy) bool {
+		return loss.Crash != nil && loss.Crash.Record == e.Record()
+	})
+	if len(losses) == 0 {
 		return e
 	}
-	e.text += ", and the write disappears from " + lists.And(timeline.NodesOf(losses))
-	e.seenAt = losses[len(losses)-1].At
+	e.Statement = e.And(losses[0].Record, ", and the write disappears from "+lists.And(timeline.NodesOf(losses)))
 	e.importance = relevant
 	if m == evidence.Unsynced || m == evidence.UnsyncedSnapshot || m == evidence.LostAtRestart {
 		e.importance = essential
@@ -339,12 +287,22 @@ func (w *write) aboutFault(e event, m evidence.Mechanism) event {
 	return e
 }
 
+// faultEvent returns the event of the beginning of a fault. It says nothing if the fault has no sentence.
+func (c *teller) faultEvent(f *timeline.Fault) event {
+	text := c.describeFault(f)
+	if _, hasBegun := timeline.BeginningOf(f); !hasBegun || text == "" {
+		return event{}
+	}
+	began, _ := f.Records()
+	return event{Statement: statement.New(began, "", text), nodes: f.Nodes, isChange: true, topic: text}
+}
+
 // describeFault returns the sentence of a fault. It is "" for one of the links, which every step shows anyway, and for
 // a change of the members, which has events of its own.
 func (c *teller) describeFault(f *timeline.Fault) string {
 	nodes := lists.And(f.Nodes)
 	switch effect := c.Effects.Of(f.Kind); {
-	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():
+	case effect.Links && !effect.CutsLinks || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():
 		return ""
 	case f.LosesPower:
 		return "The power of " + nodes + " fails"

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -23,10 +24,11 @@ type Story struct {
 	Write string
 }
 
-// Step is one event, with the state of the cluster right after it.
+// Step is one record, with the state of the cluster right after it.
 type Step struct {
-	At       time.Duration
-	Text     string   // one or two sentences
+	At       time.Duration // when the record was made
+	Text     string
+	Citation string   // names the records that show Text
 	IsWrong  bool     // a correct cluster would not have taken it
 	IsShared bool     // the failed tests of a search have it in common
 	Nodes    []Node   // in the order of the cluster
@@ -36,7 +38,7 @@ type Step struct {
 // Node is the state of a node in a [Step].
 type Node struct {
 	Name string
-	Role string // that of its status, "down" or "paused"; empty: unknown
+	Role string // that of its last poll, "down" or "paused"; empty: unknown
 	Term uint64 // 0: unknown
 	Acts bool   // the step is about it
 	Copy Copy
@@ -102,11 +104,10 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 		return Story{}
 	}
 	last := events[len(events)-1]
-	events = slices.Concat(origin(f, last), events)
+	events = slices.Concat(c.required(f, last), events)
 	events = slices.Concat(c.interruption(f.At), c.background(events, w, f), events)
-	events = c.withLastChanges(events, last, w)
 	events = mostImportant(blaming(f.Node, withShared(events, f.Shared)))
-	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at)) > 0 })
+	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at())) > 0 })
 	if !isEventful {
 		return Story{}
 	}
@@ -130,34 +131,28 @@ const (
 
 // event is a candidate for a step.
 type event struct {
-	at         time.Duration
-	text       string
+	statement.Statement
 	nodes      []string
 	importance importance
 	isWrong    bool
-	isCrash    bool // its restart, which may have the same time, is another event
 	isShared   bool
-	isExtra    bool            // it takes the room of no other event, up to maxExtra
-	line       string          // a sentence that quotes a log; text may then be empty
-	isChange   bool            // it is an election, a fault or a change of a node's state
-	fault      *timeline.Fault // that it tells of; may be nil
-	seenAt     time.Duration   // when its effect on the nodes was seen, if that was later
+	isExtra    bool // it takes the room of no other event
+	isChange   bool // it is an election, a fault or a change of a node's state
+	// topic is the same for events that say the same at different times. It may be empty.
+	topic string
 }
 
-func (e event) sentences() string {
-	if e.text == "" || e.line == "" {
-		return e.text + e.line + "."
-	}
-	return e.text + ". " + e.line + "."
+// at returns when the record of the event was made.
+func (e event) at() time.Duration {
+	_, by := e.Record().Span()
+	return by
 }
 
-// maxExtra is the number of steps that a script and a comparison of tests can add to a story.
-const maxExtra = 2
-
-// mostImportant sorts events by their times, and drops the least important ones, of those the earliest first.
+// mostImportant sorts events as their records are, and drops the least important ones, of those the earliest first.
 func mostImportant(events []event) []event {
-	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
-	extra := min(len(lists.Filter(events, func(e event) bool { return e.isExtra })), maxExtra)
+	events = lists.Filter(events, func(e event) bool { return e.Record().Exists() })
+	slices.SortStableFunc(events, func(a, b event) int { return a.Record().Compare(b.Record()) })
+	extra := len(lists.Filter(events, func(e event) bool { return e.isExtra }))
 	for {
 		least := slices.MinFunc(events, func(a, b event) int { return cmp.Compare(a.importance, b.importance) })
 		if len(events) <= int(least.importance)+extra {
@@ -172,21 +167,27 @@ func mostImportant(events []event) []event {
 func (c *teller) steps(events []event, w *write) (steps []Step) {
 	links := c.describeLinks(nil)
 	for i, e := range events {
-		step := Step{At: e.at, Text: e.sentences(), IsWrong: e.isWrong, IsShared: e.isShared, Cut: c.CutAt(e.at)}
-		step.Text = c.describeReturns(e, events[:i]) + step.Text
-		if now := c.describeLinks(step.Cut); now != links {
+		cut, since := c.CutWhen(e.Record())
+		var said statement.Statement
+		if now := c.describeLinks(cut); now != links {
 			links = now
-			step.Text = c.describeLinksAt(e.at) + ". " + step.Text
+			said = statement.New(since, "", now)
+			if _, changed := since.Span(); e.at()-changed >= timeline.PollDelay/2 {
+				said = statement.New(since, "", "Since "+checkers.Clock(changed)+", "+words.Links(c.Nodes, cut))
+			}
 		}
-		seen := max(e.at, e.seenAt)
-		if i+1 < len(events) {
-			seen = max(e.at, min(seen, events[i+1].at-1))
+		said = said.Then(c.returns(e, events[:i]), e.Statement)
+		if after, _ := e.Record().Span(); i > 0 && e.isChange && !e.Record().IsInstant() && after < events[i-1].at() {
+			said = said.Then(statement.New(e.Record(), "", "That may have been before the previous step"))
+		}
+		step := Step{
+			At: e.at(), Text: said.String(), Citation: said.Citation(), IsWrong: e.isWrong, IsShared: e.isShared, Cut: cut,
 		}
 		for _, name := range c.Nodes {
-			node := c.nodeAt(name, e.at, seen)
+			node := c.nodeAt(name, e.Record())
 			node.Acts = slices.Contains(e.nodes, name)
 			if w != nil && w.IsFollowed {
-				node.Copy = w.copyOn(name, max(e.at, e.seenAt))
+				node.Copy = w.copyOn(name, e.at())
 			}
 			step.Nodes = append(step.Nodes, node)
 		}
@@ -195,87 +196,53 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 	return steps
 }
 
-// describeReturns says which nodes of an event run again, after the last of the earlier events about them has left them
-// paused or down. Otherwise a stopped node would seem to act. Each sentence ends with a space.
-func (c *teller) describeReturns(e event, earlier []event) (text string) {
+// returns says which nodes of an event run again, after the last of the earlier events about them has left them paused
+// or down. Otherwise a stopped node would seem to act.
+func (c *teller) returns(e event, earlier []event) (said statement.Statement) {
 	for _, node := range e.nodes {
 		told := lists.Filter(earlier, func(other event) bool { return slices.Contains(other.nodes, node) })
 		if len(told) == 0 {
 			continue
 		}
-		stop := c.StopAt(node, told[len(told)-1].at)
-		switch {
-		case stop == nil, !stop.HasHeal, stop == c.StopAt(node, e.at), stop == e.fault:
-			// The node has not stopped, is still stopped, or the event is its restart.
-		case c.Effects.Of(stop.Kind).Process == histories.ProcessPaused:
-			text += node + " resumed at " + checkers.Clock(stop.Heal) + ". "
-		default:
-			text += node + " restarted at " + checkers.Clock(stop.Heal) + ". "
-		}
-	}
-	return text
-}
-
-// nodeAt returns the role of a node at an event whose effect was seen at a time. A voter has that of the next poll,
-// because it has reached the term of the new leader before any poll can show it.
-func (c *teller) nodeAt(name string, at, seen time.Duration) Node {
-	status := c.StatusAt(name, seen)
-	later := c.StatusAt(name, at+timeline.PollDelay)
-	hasVoted := slices.ContainsFunc(c.ElectionsIn(at-timeline.PollDelay, at), func(e timeline.Election) bool {
-		return e.Node != name && e.Term == later.Term && e.Term > status.Term && c.Reaches(name, e.Node, e.At, e.At)
-	})
-	if hasVoted && later.Role != "leader" {
-		status = later
-	}
-	node := Node{Name: name, Role: c.RoleOf(name, status, seen), Term: status.Term}
-	if last := c.ReportsUntil(seen)[name]; last.Restarted && last.Role == status.Role && last.Term == status.Term {
-		node.Role = "" // The status is from before a crash.
-	}
-	for i := range c.Faults {
-		f := &c.Faults[i]
-		if !f.IsActive(at) || !slices.Contains(f.Nodes, name) {
+		stop := c.StopWhen(node, told[len(told)-1].Record())
+		if stop == nil || c.StopWhen(node, e.Record()) != nil {
 			continue
 		}
-		switch effect := c.Effects.Of(f.Kind); {
-		case effect.Process == histories.ProcessPaused:
-			node.Role = "paused"
-		case effect.Process == histories.ProcessEnded && effect.Silences:
-			node = Node{Name: name, Role: "down"}
+		if _, healing := stop.Records(); c.Effects.Of(stop.Kind).Process == histories.ProcessPaused {
+			said = said.Then(statement.New(healing, node, "resumed").Dated())
+		} else if healing != e.Record() {
+			said = said.Then(statement.New(healing, node, "was allowed to restart").Dated())
 		}
 	}
-	return node
+	return said
 }
 
-// copyOn returns what a node had of the write at a time.
+// nodeAt returns the role of a node at a record.
+func (c *teller) nodeAt(name string, at statement.Record) Node {
+	request, _ := c.LastRequest(name, at, evidence.KillRequested, evidence.RestartRequested, evidence.PauseRequested,
+		evidence.ReturnRequested)
+	seen := c.LastSeen(name, at)
+	switch stop := c.StopWhen(name, at); {
+	case request == evidence.KillRequested, stop != nil && c.Effects.Of(stop.Kind).Process == histories.ProcessEnded:
+		return Node{Name: name, Role: "down"}
+	case request == evidence.PauseRequested, stop != nil:
+		seen.Role = "paused"
+	}
+	return Node{Name: name, Role: seen.Role, Term: seen.Term}
+}
+
+// copyOn returns what the files of a node are known to have had of the write at a time.
 func (w *write) copyOn(node string, at time.Duration) Copy {
-	isOwn := func(c timeline.Copy) bool { return c.Node == node && c.At <= at }
-	switch {
-	case !slices.ContainsFunc(w.Stores(at), isOwn):
-		return Absent
-	case slices.ContainsFunc(w.Losses(), isOwn) && w.IsOn(node, at) != follow.Yes:
+	isOwn := func(c timeline.Copy) bool { return c.Node == node && c.Record.Compare(statement.Files(at)) <= 0 }
+	switch held := w.IsOn(node, at); {
+	case held == follow.No && slices.ContainsFunc(w.Stores(at), isOwn):
 		return Lost
+	case held != follow.Yes:
+		return Absent
 	case w.IsUnsynced(node, at):
 		return Unsynced
 	}
 	return Stored
-}
-
-// describeLinksAt describes the links at a time, and says since when they are so, unless that was a moment before.
-func (c *teller) describeLinksAt(at time.Duration) string {
-	links := c.describeLinks(c.CutAt(at))
-	var changed time.Duration
-	for i := range c.Faults {
-		f := &c.Faults[i]
-		for _, edge := range []time.Duration{f.TookEffect, f.Heal} {
-			if len(f.Cut) > 0 && changed < edge && edge <= at && c.describeLinks(c.CutAt(edge-1)) != links {
-				changed = edge
-			}
-		}
-	}
-	if at-changed < timeline.PollDelay/2 {
-		return links
-	}
-	return "Since " + checkers.Clock(changed) + ", " + words.Links(c.Nodes, c.CutAt(at))
 }
 
 // describeLinks says who cannot reach whom, as a sentence without its full stop.

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -89,17 +90,17 @@ func TestAStoryKeepsTheRestartAndTheChangeOfTheNodeThatFails(t *testing.T) {
 func TestAStorySaysThatANodeRunsAgainBeforeItActs(t *testing.T) {
 	history := slices.Concat(faultEvents(tick, "pause", "n1"), faultEvents(3*tick, "kill", "n2"))
 	line := timeline.New(append(history, faultEvents(end, "kill", "n5")...), five, schedule.FaultEffects(), nil)
-	stops := []event{
-		{at: tick, text: "A pause stops n1", nodes: []string{"n1"}},
-		{at: 3 * tick, text: "A crash ends n2", nodes: []string{"n2"}},
+	eventAt := func(at time.Duration, node, does string) event {
+		return event{Statement: statement.New(statement.Finding(at), node, does), nodes: []string{node}}
 	}
+	stops := []event{eventAt(tick, "n1", "is paused"), eventAt(3*tick, "n2", "is killed")}
 	for want, next := range map[string]event{
-		"n1 resumed at 0.100 s. n1 answers.":   {at: 5 * tick, text: "n1 answers", nodes: []string{"n1"}},
-		"n2 restarted at 0.200 s. n2 answers.": {at: 5 * tick, text: "n2 answers", nodes: []string{"n2"}},
+		"n1 resumed at 0.100 s. n1 answers.":                eventAt(5*tick, "n1", "answers"),
+		"n2 was allowed to restart at 0.200 s. n2 answers.": eventAt(5*tick, "n2", "answers"),
 
-		"n3 answers.":    {at: 5 * tick, text: "n3 answers", nodes: []string{"n3"}},
-		"n2 is removed.": {at: 3*tick + 1, text: "n2 is removed", nodes: []string{"n2"}},
-		"n2 restarts.":   {at: 5 * tick, text: "n2 restarts", nodes: []string{"n2"}, fault: &line.Faults[1]},
+		"n3 answers.":    eventAt(5*tick, "n3", "answers"),
+		"n2 is removed.": eventAt(3*tick+1, "n2", "is removed"),
+		"n2 restarts.":   changeEvent(line.ChangesOf("n2", end)[0], essential),
 	} {
 		if got := (&teller{line}).steps(append(stops, next), nil)[2].Text; got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -119,7 +120,7 @@ func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
 			move(key, "n1 has a snapshot"), move(evidence.ScriptInterrupts, "the script causes a crash after a snapshot"),
 		}
 		line := timeline.New(history, five, schedule.FaultEffects(), nil)
-		if got := (&teller{line}).interruption(end)[0].text; got != want {
+		if got := (&teller{line}).interruption(end)[0].String(); got != want+"." {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

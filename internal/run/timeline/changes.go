@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -18,9 +18,10 @@ type Change struct {
 	Kind ChangeKind
 	// It happened between After and At. They differ only for what a poll has seen.
 	After, At time.Duration
-	Fault     *Fault // that caused it; nil for a snapshot
+	Fault     *Fault // that caused it; nil for a snapshot or a request
 	// Evidence is a sentence that says what shows a snapshot. It may quote the node.
 	Evidence string
+	Record   statement.Record
 
 	deed deed
 }
@@ -51,18 +52,28 @@ func (c Change) Does() string { return c.Node + " " + c.deed.does }
 // Did returns the predicate of a sentence about the node in the past tense.
 func (c Change) Did() string { return c.deed.did }
 
-// DidAt is like [Change.Did], but adds the time. A change of a member can take effect long after its request.
+// DidAt is like [Change.Did], but adds the time.
 func (c Change) DidAt() string {
-	if c.Kind == MemberChange && c.Fault.HasEffect {
-		return c.Did() + " following a request at " + checkers.Clock(c.At)
+	return strings.TrimSuffix(strings.TrimPrefix(c.Past().String(), c.Node+" "), ".")
+}
+
+// Past states the change with its time. A change of a member can take effect long after its request.
+func (c Change) Past() statement.Statement {
+	if c.Kind == MemberChange && c.Fault != nil && c.Fault.HasEffect {
+		return statement.New(c.Record, c.Node, c.Did()+" following a request").Dated()
 	}
-	return c.Did() + " at " + checkers.Clock(c.At)
+	return statement.New(c.Record, c.Node, c.Did()).Dated()
+}
+
+// Told states the change as a step of a story.
+func (c Change) Told() statement.Statement {
+	return statement.Told(c.Record, c.Node, c.deed.does, c.deed.did)
 }
 
 // A change of a member has the time of its request, when it has only begun.
 var (
 	restarts = deed{"restarts", "restarted"}
-	added    = deed{"is being added", "was added"}
+	added    = deed{"is being added, without data", "was added"}
 	rejoins  = deed{"is being added again, without data", "was added again"}
 	removed  = deed{"is being removed", "was removed"}
 	promoted = deed{"is being promoted to a voter", "was promoted"}
@@ -103,18 +114,22 @@ func (t *Timeline) ChangesOf(node string, until time.Duration) []Change {
 
 // changesBy returns what a fault has done to one of its nodes, which was running at a time.
 func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (changes []Change) {
-	add := func(kind ChangeKind, at time.Duration, d deed) {
-		changes = append(changes, Change{Node: node, Kind: kind, After: at, At: at, Fault: f, deed: d})
+	add := func(kind ChangeKind, shown statement.Record, d deed) {
+		after, at := shown.Span()
+		changes = append(changes, Change{Node: node, Kind: kind, After: after, At: at, Fault: f, Record: shown, deed: d})
 	}
 	if deeds := memberDeeds[f.Kind]; f.ChangesMembers() {
-		switch {
-		case f.HasEffect:
-			add(MemberChange, f.Inject, deeds[0])
-		case f.Course.Began(): // the request may have been enough for a bug
-			add(MemberChange, f.Inject, requested(f.Kind))
+		if !f.HasEffect { // The request may have been enough for a bug.
+			deeds[0] = requested(f.Kind)
+		}
+		if f.Kind == "add" && f.Params["as"] == "learner" {
+			deeds[0].does = strings.TrimSuffix(deeds[0].does, ", without data") + " as an empty learner"
+		}
+		if f.HasEffect || f.Course.Began() {
+			add(MemberChange, f.injected, deeds[0])
 		}
 		if f.HasEffect && f.HasHeal && deeds[1] != (deed{}) && !t.isHealedOutOfOrder(f, node) {
-			add(MemberChange, f.Heal, deeds[1])
+			add(MemberChange, f.healing, deeds[1])
 		}
 		return changes
 	}
@@ -122,14 +137,15 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		return nil
 	}
 	if d, damages := damageBy(f); damages {
-		add(Damage, f.TookEffect, d)
+		add(Damage, f.effective, d)
 	}
 	switch effect := t.Effects.Of(f.Kind); {
 	case effect.Process != histories.ProcessEnded:
-	case f.IsHealing(running):
-		add(Restart, f.activeUntil(), restartAfter(f))
-	case !effect.Silences: // it restarts its nodes while it is active
-		add(Restart, t.lastReturn(node, f.TookEffect+1, running), restartAfter(f))
+	case !effect.Silences: // No record shows when such a fault reaches each of its nodes.
+		add(Restart, f.effective, deed{"becomes a target of the fault " + f.Name, "became a target of the fault " + f.Name})
+		changes[len(changes)-1].At = max(f.TookEffect, min(f.End(t.End()), running))
+	case f.IsHealing(running) && t.mayRun(node, f.activeUntil()):
+		add(Restart, f.healing, restartAfter(f))
 	}
 	return changes
 }
@@ -157,21 +173,11 @@ func (t *Timeline) isHealedOutOfOrder(f *Fault, node string) bool {
 	return false
 }
 
-// lastReturn returns when the polls last saw a node come up in a period; its beginning if they did not.
-func (t *Timeline) lastReturn(node string, from, until time.Duration) time.Duration {
-	polls := t.polls[node]
-	for i := len(polls) - 1; i > 0 && polls[i].at > from; i-- {
-		if polls[i].at <= until && polls[i].status.Up && !polls[i-1].status.Up {
-			return polls[i].at
-		}
-	}
-	return from
-}
-
-// restartDeeds has the words for the faults whose restart is told in a special way.
-var restartDeeds = map[string]deed{
-	"late-start": {"starts for the first time", "started late"},
-	"upgrade":    {"restarts in another release", "was upgraded"},
+// mayRun reports whether no fault keeps the process of a node from starting at a time.
+func (t *Timeline) mayRun(node string, at time.Duration) bool {
+	stop := t.StopAt(node, at)
+	isRemoved := t.latestChange(node, at).Kind == "remove"
+	return !isRemoved && (stop == nil || t.Effects.Of(stop.Kind).Process == histories.ProcessPaused)
 }
 
 func restartAfter(f *Fault) deed {
@@ -181,7 +187,10 @@ func restartAfter(f *Fault) deed {
 	if f.LosesPower {
 		return deed{"restarts after its power failure", "restarted from a power failure"}
 	}
-	return cmp.Or(restartDeeds[f.Kind], restarts)
+	if f.Kind == "late-start" {
+		return deed{"starts for the first time", "started late"}
+	}
+	return restarts
 }
 
 func damageBy(f *Fault) (d deed, damages bool) {
@@ -231,13 +240,17 @@ func (o *Origin) Changes() (changes []Change) {
 }
 
 // Describe returns the origin in sentences.
-func (o *Origin) Describe() string {
-	parts := lists.Map(o.Changes(), Change.DidAt)
-	text := o.Node + " " + lists.And(parts) + "."
+func (o *Origin) Describe() string { return o.Statement().String() }
+
+// Statement states the changes of the origin, each with what shows it.
+func (o *Origin) Statement() (s statement.Statement) {
 	for _, c := range o.Changes() {
-		text = strings.TrimSpace(text + " " + c.Evidence)
+		s = s.Then(c.Past())
+		if c.Evidence != "" {
+			s = s.Then(statement.New(c.Record, "", c.Evidence))
+		}
 	}
-	return text
+	return s
 }
 
 // OriginOf returns the last change in a period that has replaced the state of a node, or its place in the cluster; nil
@@ -269,13 +282,8 @@ func (t *Timeline) OriginOf(node string, from, until time.Duration) *Origin {
 // changesBefore is like [Timeline.ChangesOf], without the changes that a poll has seen, and that have probably come
 // later. None has if the node has exited at that time.
 func (t *Timeline) changesBefore(node string, until time.Duration) []Change {
-	return lists.Filter(t.ChangesOf(node, until), func(c Change) bool {
-		return c.After+(c.At-c.After)/2 <= until || t.exitsAt(node, until)
-	})
-}
-
-func (t *Timeline) exitsAt(node string, at time.Duration) bool {
-	return slices.ContainsFunc(t.polls[node], func(p poll) bool { return p.at == at && !p.status.Up })
+	exits := slices.ContainsFunc(t.polls[node], func(p poll) bool { return p.at == until && !p.status.Up })
+	return lists.Filter(t.ChangesOf(node, until), func(c Change) bool { return exits || c.After/2+c.At/2 <= until })
 }
 
 // MemberChangesIn returns the changes of all members in a period, in their order.
@@ -292,13 +300,20 @@ func (t *Timeline) MemberChangesIn(from, until time.Duration) (changes []Change)
 
 // StopAt returns the fault that keeps a node paused or down at a time, or nil.
 func (t *Timeline) StopAt(node string, at time.Duration) *Fault {
+	return t.StopWhen(node, statement.Finding(at))
+}
+
+// StopWhen is like [Timeline.StopAt] at a record. It prefers a fault that has ended the process.
+func (t *Timeline) StopWhen(node string, at statement.Record) (pause *Fault) {
 	for i := range t.Faults {
 		f := &t.Faults[i]
-		effect := t.Effects.Of(f.Kind)
-		isStop := effect.Process == histories.ProcessPaused || effect.Process == histories.ProcessEnded && effect.Silences
-		if isStop && f.IsActive(at) && slices.Contains(f.Nodes, node) {
+		switch effect := t.Effects.Of(f.Kind); {
+		case !f.IsActiveWhen(at) || !slices.Contains(f.Nodes, node):
+		case effect.Process == histories.ProcessEnded && effect.Silences:
 			return f
+		case effect.Process == histories.ProcessPaused:
+			pause = f
 		}
 	}
-	return nil
+	return pause
 }

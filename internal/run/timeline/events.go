@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // Event is something that has happened to a node. Its kind names no node and no time, so that runs can be compared.
@@ -27,15 +28,20 @@ type wording struct {
 
 const (
 	membersChanged = "a change of the members began"
+	nodeRestarted  = "a node restarted"
 	quorumLost     = "a leader lost its quorum"
 )
 
-// requestEvents has the keys of an [evidence.RequestEvent].
+// requestEvents has the keys of an [evidence.RequestEvent]. Runs are not compared by those without a kind.
 var requestEvents = map[string]wording{
-	evidence.TransferRequested: faultEvents["transfer"],
-	evidence.RemovalRequested:  {membersChanged, requested("remove")},
-	evidence.DemotionRequested: {membersChanged, requested("demote")},
-	evidence.RestartRequested:  {"a node " + restarts.did, restarts},
+	evidence.TransferRequested:  faultEvents["transfer"],
+	evidence.RemovalRequested:   {membersChanged, requested("remove")},
+	evidence.DemotionRequested:  {membersChanged, requested("demote")},
+	evidence.PromotionRequested: {membersChanged, requested("promote")},
+	evidence.RestartRequested:   {nodeRestarted, restarts},
+	evidence.KillRequested:      {deed: deed{"is killed", "was killed"}},
+	evidence.PauseRequested:     {deed: faultEvents["pause"].deed},
+	evidence.SilenceRequested:   {deed: deed{"is paused or cut off for a while", "was paused or cut off"}},
 }
 
 // faultEvents has the faults that change no state by themselves, but that a node must react to.
@@ -88,17 +94,40 @@ func (t *Timeline) handovers(events []Event) (ofLeaders []Event) {
 	return ofLeaders
 }
 
+// silences are the requests after which a running node reaches no other.
+var silences = []string{
+	evidence.SilenceRequested, evidence.PauseRequested, evidence.IsolationRequested, evidence.MutingRequested,
+}
+
+// RequestedChanges returns what scripts and probes have asked for. Only restarts and changes of members have a kind.
+func (t *Timeline) RequestedChanges() (changes []Change) {
+	kinds := map[string]ChangeKind{nodeRestarted: Restart, membersChanged: MemberChange}
+	for _, e := range t.requests {
+		if w, has := requestEvents[e.Key]; has {
+			changes = append(changes,
+				Change{Node: e.Node, Kind: kinds[w.kind], After: e.Time, At: e.Time, Record: statement.Event(e), deed: w.deed})
+		}
+	}
+	return changes
+}
+
+// LastRequest returns the last request for a node until a record that has one of some keys, if there is one.
+func (t *Timeline) LastRequest(node string, until statement.Record, keys ...string) (string, statement.Record) {
+	for _, e := range slices.Backward(t.requests) {
+		if e.Node == node && slices.Contains(keys, e.Key) && statement.Event(e).Compare(until) <= 0 {
+			return e.Key, statement.Event(e)
+		}
+	}
+	return "", statement.Record{}
+}
+
 // RequestsOf returns the events that a script or a probe has caused without a fault.
 func RequestsOf(t *Timeline) (events []Event) {
-	for i := range t.history {
-		e := &t.history[i]
-		if e.Process != histories.Observer || e.F != evidence.RequestEvent {
-			continue
-		}
-		if w, has := requestEvents[e.Key]; has {
+	for _, e := range t.requests {
+		if w := requestEvents[e.Key]; w.kind != "" {
 			events = append(events, w.event(w.kind, e.Node, e.Time))
 		}
-		if e.Key == evidence.SilenceRequested && leads(t.StatusAt(e.Node, e.Time)) {
+		if slices.Contains(silences, e.Key) && leads(t.StatusAt(e.Node, e.Time)) {
 			events = append(events, losesQuorum.event(quorumLost, e.Node, e.Time))
 		}
 	}

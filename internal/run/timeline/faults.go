@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	_ "github.com/capsize-raft/capsize/nemesis/builtin" // It registers the faults.
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -28,6 +29,8 @@ type Fault struct {
 	Proof                            []string
 	Trouble                          string                  // why it did not take effect, or was not healed
 	Course                           histories.FaultInterval // its events
+
+	injected, effective, healing statement.Record
 }
 
 // faultsIn follows each fault through its phases, in order of injection.
@@ -38,17 +41,17 @@ func faultsIn(events []histories.Event) []Fault {
 		fault := Fault{
 			ID: first.Fault.ID, Kind: first.Fault.Name, Name: histories.FaultTitle(first.Fault.Name),
 			Target: first.Fault.Target, Inject: first.Time, LosesPower: IsPowerFailure(first.Fault),
-			Params: first.Fault.Params, Course: step,
+			Params: first.Fault.Params, Course: step, injected: statement.Event(&events[first.Position]),
 		}
 		for _, e := range step.Events {
-			fault.note(e)
+			fault.note(e, statement.Event(&events[e.Position]))
 		}
 		faults = append(faults, fault)
 	}
 	return faults
 }
 
-func (f *Fault) note(e histories.FaultEvent) {
+func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 	fault := e.Fault
 	if len(fault.Nodes) > 0 {
 		f.Nodes = fault.Nodes
@@ -66,15 +69,18 @@ func (f *Fault) note(e histories.FaultEvent) {
 	case histories.TookEffect:
 		f.TookEffect = e.Time
 		f.HasEffect = true
+		f.effective = record
 		f.InjectTook = fault.Took
 	case histories.Heal:
 		if !f.HasHeal { // the nemesis repeats it for a node that does not start
 			f.Heal = e.Time
+			f.healing = record
 		}
 		f.HasHeal = true
 	case histories.Healed:
 		f.Healed = e.Time
 		f.HasEnded = true
+		f.healing = cmp.Or(f.healing, record)
 		f.HealTook = fault.Took
 	case histories.Missed:
 		f.Trouble = histories.MissedText(words.Short(e.Error, 500))
@@ -107,6 +113,19 @@ func (f *Fault) activeUntil() time.Duration {
 // IsActive reports whether the fault had taken effect at a time, and its healing had not begun.
 func (f *Fault) IsActive(at time.Duration) bool {
 	return f.HasEffect && f.TookEffect <= at && at < f.activeUntil()
+}
+
+// Records returns the events with which the fault began, as in [BeginningOf], and with which its healing began.
+func (f *Fault) Records() (began, healing statement.Record) {
+	if f.about().BeginsWithRequest {
+		return f.injected, f.healing
+	}
+	return f.effective, f.healing
+}
+
+// IsActiveWhen is like [Fault.IsActive] at a record, so it follows the order of events that have the same time.
+func (f *Fault) IsActiveWhen(r statement.Record) bool {
+	return f.HasEffect && f.effective.Compare(r) <= 0 && (!f.healing.Exists() || r.Compare(f.healing) < 0)
 }
 
 // IsHealing reports whether the nemesis had begun to heal the fault at a time.

@@ -4,7 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // CutAt returns the links that were certainly cut at a time, as in [histories.Fault].Cut.
@@ -15,6 +18,44 @@ func (t *Timeline) CutAt(at time.Duration) (links []string) {
 		}
 	}
 	return links
+}
+
+// CutWhen is like [Timeline.CutAt] at a record, and includes the cuts of probes. It also returns their last change.
+func (t *Timeline) CutWhen(r statement.Record) (links []string, since statement.Record) {
+	note := func(change statement.Record) {
+		if change.Exists() && change.Compare(r) <= 0 && since.Compare(change) <= 0 {
+			since = change
+		}
+	}
+	for i := range t.faults {
+		if f := &t.faults[i]; len(f.Cut) > 0 {
+			note(f.effective)
+			note(f.healing)
+			if f.IsActiveWhen(r) {
+				links = append(links, f.Cut...)
+			}
+		}
+	}
+	for _, node := range t.Nodes {
+		key, record := t.LastRequest(node, r, evidence.IsolationRequested, evidence.MutingRequested, evidence.ReturnRequested)
+		note(record)
+		for _, other := range t.Nodes {
+			if other != node && record.Exists() && key != evidence.ReturnRequested {
+				links = append(links, node+">"+other)
+			}
+			if other != node && key == evidence.IsolationRequested {
+				links = append(links, other+">"+node)
+			}
+		}
+	}
+	return links, since
+}
+
+// IsIsolatedFrom is like [Timeline.IsIsolated] from the beginning of an operation on. In virtual time a partition can
+// follow that operation within the same nanosecond.
+func (t *Timeline) IsIsolatedFrom(node string, op histories.Operation, to time.Duration) bool {
+	links, _ := t.CutWhen(statement.Request(op))
+	return t.IsIsolated(node, op.Call, to) && t.LeavesMinority(links, node, op.Call)
 }
 
 // cutDuring returns the links that were cut for all of a period, even if one partition replaced another.

@@ -8,17 +8,33 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // Election is the beginning of a leadership.
 type Election struct {
 	Node string
-	Term uint64        // 0: the system reports none
-	At   time.Duration // an estimate, at most maxPollDelay before the poll that showed it
-	// IsUnpolled is true if no poll shows it, but Node has acknowledged a write in Term without the polled leader of that
-	// term. Node may have passed the write on to the second leader.
+	Term uint64 // 0: the system reports none
+	// At is an estimate, at most maxPollDelay before the poll that showed it. It selects events, and no report states it.
+	At time.Duration
+	// Seen is that poll. It has no record if the poll may only have mixed an old role with a new term.
+	Seen Sighting
+	// IsUnpolled is always false.
+	//
+	// Deprecated: a status that may be stale cannot show such an election. This field stays because it was released.
 	IsUnpolled bool
+}
+
+// Sighting is what one poll has shown of a node. The node may have been in that state for long, or have left it.
+type Sighting struct {
+	Node, Role string
+	Term       uint64 // 0: the poll does not prove that the node had this role in some term
+	Record     statement.Record
+}
+
+// AsNewLeader states the poll of an election. verb is "is" or "was".
+func (s Sighting) AsNewLeader(verb string) statement.Statement {
+	return statement.New(s.Record, s.Node, verb+" first seen as the leader"+histories.InTerm(" of term %d", s.Term))
 }
 
 // poll is a status that a node has had since a time.
@@ -26,6 +42,7 @@ type poll struct {
 	since  time.Duration // an estimate for a new leader, and otherwise at
 	at     time.Duration
 	status *histories.Status
+	seen   Sighting
 }
 
 const (
@@ -47,10 +64,19 @@ func (t *Timeline) readPolls() {
 			t.HasGroups = true
 			continue
 		}
-		p := poll{since: e.Time, at: e.Time, status: e.Status}
-		if before := lastUp[e.Node]; leads(*e.Status) && (!leads(before) || before.Term != e.Status.Term) {
+		p := poll{since: e.Time, at: e.Time, status: e.Status, seen: Sighting{e.Node, e.Status.Role, 0, statement.Event(e)}}
+		before := lastUp[e.Node]
+		isUnsure := e.Status.AppliedTerm || t.mayMixTerms(i, before)
+		if !isUnsure {
+			p.seen.Term = e.Status.Term
+		}
+		if leads(*e.Status) && (!leads(before) || before.Term != e.Status.Term) {
 			p.since = t.electedAt(i)
-			t.Elections = append(t.Elections, Election{Node: e.Node, Term: e.Status.Term, At: p.since})
+			election := Election{Node: e.Node, Term: e.Status.Term, At: p.since}
+			if !isUnsure || !leads(before) {
+				election.Seen = p.seen
+			}
+			t.Elections = append(t.Elections, election)
 		}
 		if e.Status.Role == "follower" && e.Status.Leader != "" {
 			t.followersNameLeaders = true
@@ -60,34 +86,22 @@ func (t *Timeline) readPolls() {
 		}
 		t.polls[e.Node] = append(t.polls[e.Node], p)
 	}
-	t.addSecondLeaders()
 	slices.SortStableFunc(t.Elections, func(a, b Election) int { return cmp.Compare(a.At, b.At) })
 }
 
-// addSecondLeaders adds the second leader of each term whose leadership was too short for a poll. Only a script ends a
-// leadership so soon.
-func (t *Timeline) addSecondLeaders() {
-	for _, op := range t.Completed(func(op histories.Operation) bool {
-		_, isOfScript := follow.KeyOf(op)
-		return isOfScript && isAcknowledged(op)
-	}) {
-		status := t.StatusAt(op.Node, op.Return+PollDelay)
-		leaders := t.LeadersOf(status.Term)
-		if len(leaders) != 1 || status.AppliedTerm || leads(status) || leads(t.StatusAt(op.Node, op.Call)) {
-			continue
-		}
-		first := leaders[0]
-		winsSoon := slices.ContainsFunc(t.ElectionsIn(op.Call, op.Return+maxPollDelay), func(e Election) bool {
-			return e.Node == op.Node
-		})
-		if winsSoon && t.Reaches(first.Node, op.Node, first.At, first.At) { // it followed the first one, and a poll is late
-			continue
-		}
-		if first.At < op.Call && t.IsIsolated(first.Node, op.Call, op.Return) &&
-			!t.Reaches(op.Node, first.Node, op.Call, op.Return) {
-			t.Elections = append(t.Elections, Election{Node: op.Node, Term: first.Term, At: op.Call, IsUnpolled: true})
+// mayMixTerms reports whether the status at a position may have a leader's role from one term, and the number of
+// another. Such a status is soon replaced, and the node leads in the status before or after it.
+func (t *Timeline) mayMixTerms(position int, before histories.Status) bool {
+	e := &t.history[position]
+	if !e.Status.Loose || !leads(*e.Status) {
+		return false
+	}
+	for i := position + 1; i < len(t.history) && t.history[i].Time < e.Time+maxPollDelay; i++ {
+		if next := &t.history[i]; next.Status != nil && next.Node == e.Node {
+			return leads(*next.Status) || leads(before) && before.Term != e.Status.Term
 		}
 	}
+	return leads(before) && before.Term != e.Status.Term && t.End() < e.Time+maxPollDelay
 }
 
 // LeadersOf returns the elections of a term; none for the term 0, which is unknown.
@@ -132,18 +146,35 @@ func (t *Timeline) StatusAt(node string, at time.Duration) histories.Status {
 	return histories.Status{}
 }
 
-// RoleOf returns the role that a node with a status had at a time. Most systems only report whether a node leads, so
-// their candidates and pre-candidates appear as followers. Such a node is called "leaderless" if it has no leader to
-// follow.
-func (t *Timeline) RoleOf(node string, status histories.Status, at time.Duration) string {
-	if status.Role != "follower" || status.Leader != "" {
-		return status.Role
+// RoleOf returns the role in a status. Most systems only report whether a node leads, so their candidates appear as
+// followers. Such a node is called "leaderless" if it names no leader, although the followers of its system do.
+func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) string {
+	if status.Role == "follower" && status.Leader == "" && t.followersNameLeaders {
+		return "leaderless"
 	}
-	isItsLeader := func(other string) bool { return leads(t.StatusAt(other, at)) && t.Reaches(other, node, at, at) }
-	if !t.followersNameLeaders && slices.ContainsFunc(t.Nodes, isItsLeader) {
-		return status.Role
+	return status.Role
+}
+
+// LastSeen returns the last poll of a node until a record, without what may no longer have been true. That is all of it
+// after a crash, and otherwise what the next poll contradicts within [PollDelay].
+func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
+	polls := t.polls[node]
+	next := sort.Search(len(polls), func(i int) bool { return polls[i].seen.Record.Compare(until) > 0 })
+	if next == 0 {
+		return Sighting{}
 	}
-	return "leaderless"
+	p := polls[next-1]
+	_, now := until.Span()
+	if slices.ContainsFunc(t.Crashes(p.at, now), func(c Crash) bool { return c.Node == node && c.At > p.at }) {
+		return Sighting{}
+	}
+	if next < len(polls) && polls[next].status.Up && polls[next].at < now+PollDelay && p.seen.Record != until {
+		p.seen.Term = 0
+		if polls[next].status.Role != p.seen.Role {
+			return Sighting{}
+		}
+	}
+	return p.seen
 }
 
 // ElectionsIn returns the elections after one time, and until another.
@@ -155,6 +186,7 @@ func (t *Timeline) ElectionsIn(after, until time.Duration) []Election {
 type Report struct {
 	histories.Status
 	Restarted bool // a fault has ended its process since
+	Seen      Sighting
 }
 
 // ReportsUntil returns the last report of each node that was polled until a time. Unlike [Timeline.StatusAt], it
@@ -171,7 +203,7 @@ func (t *Timeline) ReportsUntil(until time.Duration) map[string]Report {
 			last--
 		}
 		isOwn := func(c Crash) bool { return c.Node == node }
-		report := Report{*polls[last].status, slices.ContainsFunc(t.Crashes(polls[last].at, until), isOwn)}
+		report := Report{*polls[last].status, slices.ContainsFunc(t.Crashes(polls[last].at, until), isOwn), polls[last].seen}
 		report.Up = polls[count-1].status.Up
 		reports[node] = report
 	}

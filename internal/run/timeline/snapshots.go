@@ -3,13 +3,13 @@ package timeline
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // A node is not said to take a snapshot, because some libraries log the same line when they store that of the leader.
@@ -46,19 +46,25 @@ func (t *Timeline) snapshotsOf(node string, faults []Change) (changes []Change) 
 	logsInstallations := slices.ContainsFunc(t.snapshots, func(e *histories.Event) bool {
 		return isInstallation(e) && e.Error != ""
 	})
+	faults = append(t.RequestedChanges(), faults...)
 	for _, e := range t.snapshots {
 		if e.Node != node {
 			continue
 		}
 		isAtStart := slices.ContainsFunc(faults, func(c Change) bool {
-			return c.Kind == Restart && c.At <= e.Time && e.Since <= c.At+startup
+			return c.Node == node && c.Kind == Restart && c.After <= e.Time && e.Since <= c.At+startup
 		})
 		kind := t.kindOf(e, isAtStart)
-		if kind == Installation && e.Error == "" && isInstallation(e) && logsInstallations {
+		isLoggedToo := e.Error == "" && isInstallation(e) && logsInstallations
+		if kind == Installation && (isLoggedToo || t.isRefuted(e)) {
 			continue
 		}
+		words := snapshotDeeds[kind]
+		if kind == Installation && e.Error == "" { // It may also have caught up by the log, and then taken its own.
+			words = deed{"gets a new snapshot", "got a new snapshot"}
+		}
 		if kind != 0 {
-			changes = append(changes, snapshotChange(node, kind, e.Since, e.Time, describeSource(e)))
+			changes = append(changes, snapshotChange(node, kind, statement.Event(e).Since(e.Since), words, describeSource(e)))
 		}
 	}
 	if slices.ContainsFunc(t.snapshots, isInstallation) {
@@ -67,12 +73,38 @@ func (t *Timeline) snapshotsOf(node string, faults []Change) (changes []Change) 
 	return append(changes, t.copiesOf(node)...)
 }
 
+// isRefuted reports whether the statuses contradict the installation of a snapshot. They do so if the node has no
+// snapshot afterwards, as when it has joined without data, or if it has only logged a snapshot that it then refused.
+func (t *Timeline) isRefuted(e *histories.Event) bool {
+	if e.Error == "" {
+		return e.Key == string(loglines.Loads) && newIndex(e) == 0
+	}
+	confirms := func(other *histories.Event) bool {
+		return other.Node == e.Node && newIndex(other) > 0 && e.Since <= other.Time && other.Since <= e.Time+maxPollDelay
+	}
+	arePolled := slices.ContainsFunc(t.snapshots, func(other *histories.Event) bool { return newIndex(other) > 0 })
+	staysUp := t.StatusAt(e.Node, e.Time+maxPollDelay).Up && e.Time+maxPollDelay < t.End()
+	return arePolled && staysUp && !slices.ContainsFunc(t.snapshots, confirms)
+}
+
+// newIndex returns the index of the snapshot that a poll has found, or 0.
+func newIndex(e *histories.Event) int64 {
+	if indexes, _ := e.Value.Ints(); len(indexes) == 2 {
+		return indexes[1]
+	}
+	return 0
+}
+
 // kindOf returns the kind of change that an event shows; 0 if it shows none.
 func (t *Timeline) kindOf(e *histories.Event, isAtStart bool) ChangeKind {
 	// A leader installs nothing, but it may log the name of the request, or load a snapshot in order to send it.
 	hasLed := leads(t.StatusAt(e.Node, e.Since)) && leads(t.StatusAt(e.Node, e.Time+PollDelay))
+	isSource := func(other *histories.Event) bool {
+		return other.Node != e.Node && other.Since <= e.Time && newIndex(other) == newIndex(e)
+	}
 	switch action := loglines.Action(e.Key); {
-	case action == loglines.Takes:
+	case action == loglines.Takes,
+		action == loglines.Installs && newIndex(e) > 0 && !slices.ContainsFunc(t.snapshots, isSource):
 		return OwnSnapshot
 	case action == loglines.Fails:
 		return FailedSnapshot
@@ -98,14 +130,19 @@ func (t *Timeline) copiesOf(node string) []Change {
 	if !slices.ContainsFunc(t.Nodes, func(other string) bool { return other != node && len(t.keys.Copies(other)) > 0 }) {
 		return nil
 	}
+	const asInSnapshot = "A snapshot looks like that."
 	return lists.Map(t.keys.Copies(node), func(c follow.Copy) Change {
+		shown := statement.Files(c.By).Since(c.After)
 		if len(c.Fresh) == 0 || leads(t.StatusAt(node, c.By)) {
-			return snapshotChange(node, OwnSnapshot, c.After, c.By, "It wrote its earlier keys to a new file.")
+			return snapshotChange(node, OwnSnapshot, shown,
+				deed{"rewrites its keys to a new file", "rewrote its keys to a new file"}, asInSnapshot)
 		}
-		return snapshotChange(node, Installation, c.After, c.By, "It got new keys in a new file, with its earlier ones.")
+		return snapshotChange(node, Installation, shown,
+			deed{"gets old and new keys in one new file", "got old and new keys in one new file"}, asInSnapshot)
 	})
 }
 
-func snapshotChange(node string, kind ChangeKind, after, at time.Duration, source string) Change {
-	return Change{Node: node, Kind: kind, After: after, At: at, Evidence: source, deed: snapshotDeeds[kind]}
+func snapshotChange(node string, kind ChangeKind, shown statement.Record, d deed, source string) Change {
+	after, at := shown.Span()
+	return Change{Node: node, Kind: kind, After: after, At: at, Evidence: source, Record: shown, deed: d}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -51,6 +52,7 @@ type Crash struct {
 	Node       string
 	At         time.Duration
 	LosesPower bool
+	Record     statement.Record
 
 	began, restarted time.Duration
 }
@@ -63,7 +65,8 @@ func (t *Timeline) Crashes(from, to time.Duration) (crashes []Crash) {
 			continue
 		}
 		for _, node := range f.Nodes {
-			crashes = append(crashes, Crash{node, f.TookEffect, f.LosesPower, f.Inject, f.End(histories.Forever)})
+			crashes = append(crashes,
+				Crash{node, f.TookEffect, f.LosesPower, f.effective, f.Inject, f.End(histories.Forever)})
 		}
 	}
 	return crashes

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // readMembers notes which votes do not follow from the faults.
@@ -17,6 +18,9 @@ func (t *Timeline) readMembers() {
 		e := &t.history[i]
 		if e.Process == histories.Observer && (e.F == evidence.MembersManaged || e.F == evidence.MembersUnasked) {
 			t.managedSince = min(t.managedSince, e.Since)
+		}
+		if e.Process == histories.Observer && e.F == evidence.RequestEvent {
+			t.requests = append(t.requests, e)
 		}
 	}
 }
@@ -58,15 +62,28 @@ func (t *Timeline) voteAt(node string, at time.Duration) (votes, isKnown bool) {
 	if at >= t.managedSince || slices.Contains(t.learners, node) {
 		return false, false
 	}
+	now := statement.Finding(at)
+	if key, asked := t.LastRequest(node, now, evidence.DemotionRequested, evidence.PromotionRequested); asked.Exists() {
+		_, changed := t.LastRequest(node, now, evidence.VoteChanged)
+		return key == evidence.PromotionRequested, asked.Compare(changed) < 0
+	}
+	if f := t.latestChange(node, at); f.ChangesMembers() {
+		votes, isKnown = voteUnder[f.Kind]
+		return votes, isKnown && f.IsActive(at)
+	}
+	return true, true
+}
+
+// latestChange returns the latest change of a member that is not healed at a time. It is empty if there is none.
+func (t *Timeline) latestChange(node string, at time.Duration) *Fault {
 	for i := range slices.Backward(t.Faults) {
 		f := &t.Faults[i]
 		isOpen := f.Inject <= at && at < f.End(histories.Forever)
 		if isOpen && f.ChangesMembers() && f.Course.Began() && slices.Contains(f.Nodes, node) {
-			votes, isKnown = voteUnder[f.Kind]
-			return votes, isKnown && f.IsActive(at)
+			return f
 		}
 	}
-	return true, true
+	return new(Fault)
 }
 
 // minAbsence is the least time for which a node must be unhealthy before a system takes its vote. Real systems wait

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // Write is a write or a deletion that had taken effect, and that a later read has missed.
@@ -198,6 +199,7 @@ type Copy struct {
 	Crash *Crash
 	// WasSynced is true if the node had synced the write before it lost it.
 	WasSynced bool
+	Record    statement.Record
 }
 
 // Stores returns the nodes that may have stored the write until a time, in that order.
@@ -210,7 +212,7 @@ func (w *Write) Stores(until time.Duration) (stores []Copy) {
 		if w.mayPrecede(step, w.Shown.Return) { // a poll may have seen it only after the answer
 			at = min(at, w.Shown.Return)
 		}
-		stores = append(stores, Copy{Node: step.Node, At: at})
+		stores = append(stores, Copy{Node: step.Node, At: at, Record: statement.Files(step.By).Since(step.After)})
 	}
 	slices.SortStableFunc(stores, func(a, b Copy) int { return cmp.Compare(a.At, b.At) })
 	return stores
@@ -241,6 +243,7 @@ func (w *Write) Losses() (losses []Copy) {
 			continue
 		}
 		loss := Copy{Node: step.Node, At: min(step.By, w.Missed.Call), WasSynced: synced[step.Node]}
+		loss.Record = statement.Files(step.By).Since(step.After)
 		for _, crash := range w.t.Crashes(w.Op.Call, w.Missed.Return) {
 			// A restart can also wait for a quorum, so an entry that a leader has replaced meanwhile is not meant.
 			isReplaced := slices.ContainsFunc(w.t.ElectionsIn(crash.At, step.After), func(e Election) bool {
@@ -276,6 +279,15 @@ func (w *Write) Successor() (Election, bool) {
 		}
 	}
 	return Election{}, false
+}
+
+// AsNewLeader is like [Sighting.AsNewLeader], and adds that the leader lacked the write if its files show that.
+func (w *Write) AsNewLeader(e Election, verb string) statement.Statement {
+	s := e.Seen.AsNewLeader(verb)
+	if _, at := e.Seen.Record.Span(); at >= w.Op.Call && w.IsOn(e.Node, at) == follow.No {
+		return s.And(statement.Files(at), " without the write")
+	}
+	return s
 }
 
 // Rival returns another leader that took over while the write waited at a leader that was cut off. If no poll shows
@@ -322,12 +334,13 @@ func (t *Timeline) HasCommitted(e Election) bool {
 	})) > 0
 }
 
-// Tail is the writes that a leader accepted while it was cut off from the majority, and never acknowledged.
+// Tail is the writes that a leader got while it was cut off from the majority, and never acknowledged.
 type Tail struct {
 	Node   string
 	Term   uint64
 	At     time.Duration
 	Writes int
+	Record statement.Record // of the first write
 }
 
 // TailOf returns the first tail that a node got in the recent past of a time.
@@ -337,15 +350,13 @@ func (t *Timeline) TailOf(node string, before time.Duration) (Tail, bool) {
 		// A write also fails when its entry is replaced, but a node that refuses one does so at once.
 		hasWaited := isWrite(op) && op.Type != histories.OK && op.Return-op.Call > PollDelay/2
 		isRecent := op.Node == node && since <= op.Call && op.Call < before
-		return hasWaited && isRecent && leads(t.StatusAt(node, op.Call)) && t.IsIsolated(node, op.Call, op.Call)
+		return hasWaited && isRecent && leads(t.StatusAt(node, op.Call)) && t.IsIsolatedFrom(node, op, op.Call)
 	})
 	if len(writes) == 0 {
 		return Tail{}, false
 	}
-	tail := Tail{Node: node, At: before}
-	for _, op := range writes {
-		tail.At = min(tail.At, op.Call)
-	}
+	first := slices.MinFunc(writes, func(a, b histories.Operation) int { return cmp.Compare(a.Call, b.Call) })
+	tail := Tail{Node: node, At: first.Call, Record: statement.Request(first)}
 	tail.Term = t.StatusAt(node, tail.At).Term
 	tail.Writes = len(lists.Filter(writes, func(op histories.Operation) bool {
 		return t.StatusAt(node, op.Call).Term == tail.Term

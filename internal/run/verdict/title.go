@@ -66,6 +66,10 @@ func titleOf(verdict string, results []checkers.Result, run *judged) (title, kin
 	first := run.refine(evidence.FirstFinding(run.Run, result))
 	group := causes.InGroup(first.Group, run.Run, results, run.timeline, run.keys)
 	f := blaming(first.Symptom, group.Likely(), run.timeline)
+	if voters, unsure := run.timeline.VotersAt(first.From); len(voters) == 1 && len(unsure) == 0 && len(run.Nodes) > 1 &&
+		first.Class == checkers.ClassLiveness && f.Place == "" {
+		f.Place = " while " + voters[0] + " is the only voter"
+	}
 	if first.Group != "" {
 		f.Place = " in group " + histories.GroupName(first.Group) + f.Place
 	}

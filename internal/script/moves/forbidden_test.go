@@ -128,6 +128,26 @@ func TestOnlyANewLeaderOfALaterTermIsForbidden(t *testing.T) {
 	}
 }
 
+func TestOnlyANewStatusOfALeaderGivesTheTermOfItsStory(t *testing.T) {
+	for name, c := range map[string]struct {
+		status  histories.Status
+		isStale bool
+		want    uint64
+	}{
+		"a leader":          {status: histories.Status{Role: "leader", Term: 3}, want: 3},
+		"an earlier poll":   {status: histories.Status{Role: "leader", Term: 3}, isStale: true},
+		"still a follower":  {status: histories.Status{Role: "follower", Term: 3}},
+		"the term of entry": {status: histories.Status{Role: "leader", Term: 3, AppliedTerm: true}},
+	} {
+		cluster := Cluster{StaleStatuses: c.isStale, Status: func(context.Context, string) histories.Status { return c.status }}
+		withPlayer(t, cluster, func(s *Player) {
+			if got := s.Nodes.ledTerm("n2"); got != c.want {
+				t.Errorf("%s: the term is %d, want %d", name, got, c.want)
+			}
+		})
+	}
+}
+
 func TestAMinorityThatMayBeAQuorumEndsTheAttemptWithoutAnAccusation(t *testing.T) {
 	counts := func(all bool) func(context.Context, string) bool {
 		return func(context.Context, string) bool { return all }

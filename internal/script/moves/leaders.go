@@ -67,7 +67,7 @@ func (s *Leaders) tellLeader(nodes []string, leader string) string {
 		s.core.tell("%s commit %s", lists.And(nodes), committed)
 		return nodes[0]
 	}
-	term := s.nodes.Term(leader)
+	term := s.nodes.ledTerm(leader)
 	s.clients.attempt.latest.term = term
 	s.core.tell("%s leads%s, and commits %s", leader, histories.InTerm(" in term %d", term), committed)
 	return leader
@@ -185,7 +185,7 @@ func (s *Leaders) TryVictory(elections float64, nodes ...string) string {
 	s.nodes.NeedRoles()
 	winner := s.nodes.awaitLeader(elections, nodes)
 	if winner != "" {
-		s.core.tell("%s wins an election%s", winner, histories.InTerm(" in term %d", s.nodes.Term(winner)))
+		s.core.tell("%s wins an election%s", winner, histories.InTerm(" in term %d", s.nodes.ledTerm(winner)))
 	}
 	return winner
 }

@@ -206,7 +206,7 @@ func (s *Player) Begin() []string {
 	if leader == "" {
 		leader = s.Leaders.findLeader()
 	}
-	s.tell("%s leads%s", leader, histories.InTerm(" in term %d", s.Nodes.Term(leader)))
+	s.tell("%s leads%s", leader, histories.InTerm(" in term %d", s.Nodes.ledTerm(leader)))
 	s.Clients.writeFirst(leader)
 
 	// The followers learn of the commit only from the next message of the leader. commitSpreadTime, in elections, is

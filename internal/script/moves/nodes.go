@@ -68,6 +68,16 @@ func (s *Nodes) statusOf(node string) histories.Status {
 // Term returns the term of a node, or 0 if it reports none.
 func (s *Nodes) Term(node string) uint64 { return s.Status(node).Term }
 
+// ledTerm returns the term that a node leads, for a sentence about it. It returns 0 unless a new status shows the node
+// as the leader, because a node may have answered a client in a later term than that of its last poll.
+func (s *Nodes) ledTerm(node string) uint64 {
+	status := s.Status(node)
+	if status.Role != "leader" || !hasCurrentTerm(status) || s.core.cluster.StaleStatuses {
+		return 0
+	}
+	return status.Term
+}
+
 // Leads reports whether a node says that it leads.
 func (s *Nodes) Leads(node string) bool { return s.Status(node).Role == "leader" }
 

@@ -3,6 +3,7 @@ package rules
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -147,7 +148,7 @@ func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapsh
 		case len(checked) == 0 || checked[0].At > at:
 			// The attempt had not come to its situation at the time of the failure.
 			reach.Why = cmp.Or(attempt.Why, reach.Why)
-		case lacksSnapshot && !mayHaveSnapshots:
+		case lacksSnapshot && !(mayHaveSnapshots && showsSnapshots(history)):
 			reach.Why = "nothing shows a snapshot"
 		case lacksSnapshot:
 			return Reach{Unobserved: "the run failed before it showed a snapshot"}
@@ -158,6 +159,13 @@ func (r Rule) ReachAt(history []histories.Event, at time.Duration, mayHaveSnapsh
 		}
 	}
 	return reach
+}
+
+// showsSnapshots reports whether any node was seen to have a snapshot. A Raft without them violates no rule about them.
+func showsSnapshots(history []histories.Event) bool {
+	return slices.ContainsFunc(history, func(e histories.Event) bool {
+		return e.F == evidence.SnapshotEvent || e.Status != nil && e.Status.Snapshot > 0
+	})
 }
 
 // confirmedIn returns the texts of the observations that confirm the situation of an attempt.

@@ -156,6 +156,18 @@ func TestARuleIsBlamedOnlyAfterItsSituation(t *testing.T) {
 	}
 }
 
+func TestARaftWithoutSnapshotsViolatesNoRuleAboutThem(t *testing.T) {
+	rule := ruleNamed(t, withSnapshot)
+	history := storyOf("0 confirmed")
+	if rule.ReachAt(history, time.Minute, true).Why == "" {
+		t.Error("the rule is blamed, although no node has had a snapshot")
+	}
+	history = append(history, histories.Event{Process: histories.Observer, F: evidence.SnapshotEvent})
+	if why := rule.ReachAt(history, time.Minute, true).Why; why != "" {
+		t.Errorf("after a snapshot the objection is %q, want none", why)
+	}
+}
+
 func TestEveryRuleStatesItsSituation(t *testing.T) {
 	for _, r := range All {
 		if r.Situation == "" {

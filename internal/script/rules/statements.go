@@ -67,6 +67,10 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	case f.Mechanism == evidence.EarlyRead:
 		// Of the remaining rules, only those about snapshots cover a read from a state that is not yet complete.
 		return r.Topic == "snapshots"
+	case f.Mechanism == evidence.ForgottenVote, f.Mechanism == evidence.ForgottenTerm:
+		return slices.Contains(rulesAgainst[evidence.ForgottenVote], r.Name)
+	case f.Mechanism == evidence.TwoLeaders:
+		return r.Topic == "elections" || slices.Contains(rulesAgainst[evidence.ForgottenVote], r.Name)
 	case slices.Contains(lostState, f.Mechanism):
 		return r.Topic == "persistence" || r.Topic == "snapshots"
 	}
@@ -74,11 +78,9 @@ func (r Rule) IsViolatedBy(f Failure) bool {
 	return !isUnconfirmedRead
 }
 
-// lostState has the mechanisms in which a node loses what it had stored. They contradict no rule about the messages of
-// running nodes.
-var lostState = []evidence.Mechanism{
-	evidence.Unsynced, evidence.UnsyncedSnapshot, evidence.LostAtRestart, evidence.ForgottenVote, evidence.ForgottenTerm,
-}
+// lostState has the mechanisms in which a node loses entries that it had stored. They contradict no rule about the
+// messages of running nodes.
+var lostState = []evidence.Mechanism{evidence.Unsynced, evidence.UnsyncedSnapshot, evidence.LostAtRestart}
 
 // mayBeWrongRead reports whether a kind of failure can be about the answer to a read, rather than about the log, the
 // votes or the files.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/reports/excerpt"
@@ -62,6 +63,50 @@ func (l Log) OfLine(number int, known []string) Traceback {
 		}
 	}
 	return find(lists.Map(known, clean), 0, len(known))
+}
+
+var (
+	// uncaught matches the line with which a runtime reports an exception that has ended a thread or a task.
+	uncaught = lazy.Compile(`^(Exception in thread |Unhandled exception in thread|` +
+		`thread '[^']*'( \(\d+\))? panicked at )|Task exception was never retrieved`)
+	// ofConnection matches the exceptions that only follow from a peer that is down, or from the end of the run.
+	ofConnection = lazy.Compile(`(?i)connection|brokenpipe|timeout|timed out|socket|EOF|KeyboardInterrupt`)
+)
+
+// FirstException returns the first exception that has ended a thread or a task, with the number of its first line.
+// Without one it returns the first traceback of Python that is not about a connection, because a program may catch
+// everything at the top of a thread, and only log it. The message is empty if the log has neither.
+func (l Log) FirstException() (found Traceback, number int) {
+	const maxLines, maxTracebacks = 1 << 20, 20
+	after := 0
+	for range maxTracebacks {
+		var at int
+		var isHeader bool
+		lines, end := l.around(func(n int, read []string) bool {
+			if at = n; n <= after {
+				return false
+			}
+			line := read[len(read)-1]
+			isHeader = (strings.Contains(line, "thread") || strings.Contains(line, "Task")) && uncaught.MatchString(line)
+			return isHeader || strings.HasPrefix(line, "Traceback (most") || n > maxLines
+		})
+		if lines == nil || at > maxLines {
+			break
+		}
+		start := end - 1
+		// Python writes the traceback a few lines below its header.
+		below := lines[start:min(len(lines), start+4)]
+		start += max(0, slices.IndexFunc(below, func(line string) bool { return blockAt([]string{line}, 0).format != nil }))
+		next := find(lines[start:], 0, 1)
+		if isHeader && next.Message != "" {
+			return next, at
+		}
+		if found.Message == "" && !ofConnection.MatchString(next.Message) {
+			found, number = next, at
+		}
+		after = at
+	}
+	return found, number
 }
 
 func keyOf(tail []string) []string {

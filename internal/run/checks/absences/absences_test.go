@@ -53,7 +53,7 @@ func TestANodeThatReturnsMustCatchUpAndVote(t *testing.T) {
 			}
 		}},
 		"n3 no longer serves reads as a follower": {
-			Want: "invalid the node n3 does not catch up.*it serves no read",
+			Want: "invalid the node n3 serves no read in an idle cluster",
 			Setup: func(c *probetest.Cluster) {
 				c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
 				c.Fail(errors.New("sealed"), func(r *probetest.Request) bool { return r.Kind == "get" && r.Node == "n3" })

@@ -161,7 +161,11 @@ func (c *Check) demote(ctx context.Context, node string) bool {
 func (c *Check) promote(ctx context.Context, node string) bool {
 	limited, cancel := c.Timeouts.WithTimeout(ctx, max(c.DemandLimit(), c.ReadyLimit))
 	defer cancel()
+	c.Record(evidence.Request(evidence.PromotionRequested, node))
 	err := c.Change(limited, clusters.MemberChange{Op: clusters.PromoteMember, Node: node})
+	if err == nil {
+		c.Record(evidence.Request(evidence.VoteChanged, node))
+	}
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
 		guess := grounds.ByGuess("unfinished-promotion", "if a promotion can take that long, raise --ready-limit")
 		c.SetAside(guess, "the promotion of a learner that has caught up does not end", node+": "+err.Error())
