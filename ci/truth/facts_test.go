@@ -1,0 +1,132 @@
+package truth
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// facts is what really happened in a simulated run. It shares no code with package timeline.
+type facts struct {
+	nodes    []string
+	events   map[string][]traced // by node
+	messages []peerlog.Message
+	history  []histories.Event
+	// until is the time of the last traced event. The hooks of a library can end their traces early.
+	until time.Duration
+}
+
+// traced is an event of a trace at its time in the run.
+type traced struct {
+	invariants.Event
+	at time.Duration
+}
+
+const (
+	// rounding is the error of a time in a report, which has milliseconds.
+	rounding = time.Millisecond
+	// reaction is how long a node may take from a step until it traces or logs that step, because of a slow disk.
+	reaction = time.Second
+	// beforeRun precedes the first election, which comes before the time 0.
+	beforeRun = -time.Hour
+)
+
+func readFacts(ctx context.Context, r *reports.Run) (*facts, error) {
+	f := &facts{nodes: r.Nodes, events: make(map[string][]traced), history: r.History}
+	_, f.messages = peerlog.Load(r.Dir)
+	for node, path := range r.Traces {
+		err := invariants.Read(ctx, path, node, func(e invariants.Event) {
+			at := time.Unix(0, e.Time).Sub(r.Started)
+			f.events[node] = append(f.events[node], traced{e, at})
+			f.until = max(f.until, at)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
+}
+
+// find returns the events of one kind that a node has traced between two times of a report.
+func (f *facts) find(node string, kind invariants.Kind, from, to time.Duration) []traced {
+	return lists.Filter(f.events[node], func(e traced) bool {
+		return e.Kind == kind && from-rounding <= e.at && e.at-rounding <= to
+	})
+}
+
+func (f *facts) has(node string, kind invariants.Kind, from, to time.Duration) bool {
+	return len(f.find(node, kind, from, to)) > 0
+}
+
+// wasElected reports whether a node won a term between two times. The term 0 stands for any.
+func (f *facts) wasElected(node string, term uint64, from, to time.Duration) bool {
+	return slices.ContainsFunc(f.find(node, invariants.Leader, from, to), func(e traced) bool {
+		return term == 0 || e.Term == term
+	})
+}
+
+// leads reports whether a node led a term at a time, or had done so a moment before. The term 0 stands for any.
+func (f *facts) leads(node string, term uint64, at time.Duration) bool {
+	won := f.find(node, invariants.Leader, beforeRun, at)
+	if len(won) == 0 {
+		return false
+	}
+	last := won[len(won)-1]
+	hasEnded := func(kind invariants.Kind) bool { return f.has(node, kind, last.at+2*rounding, at-2*rounding) }
+	return (term == 0 || last.Term == term) && !hasEnded(invariants.StepDown) && !hasEnded(invariants.Boot)
+}
+
+// electionsOf returns the times at which nodes won a term, in their order.
+func (f *facts) electionsOf(term uint64) (times []time.Duration) {
+	for _, node := range f.nodes {
+		for _, e := range f.find(node, invariants.Leader, beforeRun, f.until) {
+			if e.Term == term {
+				times = append(times, e.at)
+			}
+		}
+	}
+	slices.Sort(times)
+	return times
+}
+
+// appliedBy returns the index of the last entry that a node had applied at a time.
+func (f *facts) appliedBy(node string, at time.Duration) (index uint64) {
+	for _, e := range f.events[node] {
+		switch {
+		case e.at > at:
+		case e.Kind == invariants.Boot:
+			index = max(e.Applied, e.SnapIndex)
+		case e.Kind == invariants.Apply, e.Kind == invariants.SnapInstall:
+			index = e.Index
+		}
+	}
+	return index
+}
+
+// cutsAtAnswers returns the cut links at each answer that a node gave at a time. It follows the order of the history.
+func (f *facts) cutsAtAnswers(node string, at time.Duration) (cuts [][]string) {
+	active := make(map[int][]string)
+	for _, e := range f.history {
+		switch {
+		case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
+			active[e.Fault.ID] = e.Fault.Cut
+		case e.Fault != nil && (e.Fault.Phase == histories.Heal || e.Fault.Phase == histories.Healed):
+			delete(active, e.Fault.ID)
+		case e.Process >= 0 && e.Type != histories.Invoke && e.Node == node && e.Time == at:
+			var links []string
+			for _, cut := range active {
+				links = append(links, cut...)
+			}
+			cuts = append(cuts, sorted(links))
+		}
+	}
+	return cuts
+}
+
+func sorted(links []string) []string { return slices.Compact(slices.Sorted(slices.Values(links))) }

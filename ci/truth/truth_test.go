@@ -1,0 +1,199 @@
+// Package truth compares what reports say with what has happened. In virtual time the traces and the messages of the
+// nodes show that exactly. The tests hide them from the report, read its sentences as a person would, and check each
+// claim against the hidden files. They do that again with the traces visible, and with slow and with stale statuses.
+//
+// When somebody finds a false statement, add its form to claims until a test here fails, and only then mend it.
+package truth
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+var keptRuns = flag.String("runs", "", "a directory that keeps the runs, so that the next test only reads them")
+
+// fewRuns returns runs of the correct reference node. They have scripts, because those react to an answer at once, and
+// drawn faults.
+func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Run) {
+	t.Helper()
+	simulate := func(plan harness.Plan, options harness.RunOptions) {
+		plan.Runs = t.TempDir()
+		simulation, err := options.NewSimulation(plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, run, err := simulation.Run(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		runs = append(runs, run)
+	}
+	plan := harness.DefaultPlan()
+	for _, name := range ruleNames {
+		rule, _ := rules.Named(name) // The simulation refuses an unknown rule.
+		script, limit := checklist.Script(rule, 750*time.Millisecond, true)
+		plan.Seed, plan.Nodes, plan.TimeLimit = 1, rule.Size(), limit
+		simulate(plan, harness.RunOptions{Faults: &schedule.Schedule{Script: script}})
+	}
+	for seed := range seeds {
+		plan.Seed, plan.Nodes, plan.TimeLimit, plan.Rate = seed+1, 5, 15*time.Second, 20
+		plan.Nemesis = []string{"kill", "partition", "pause", "remove"}
+		simulate(plan, harness.RunOptions{})
+	}
+	return runs
+}
+
+func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
+	testenv.Slow(t)
+	a := newAudit()
+	for _, run := range fewRuns(t, []string{"new-leader-read", "vote-for-complete-log", "snapshot-is-complete"}, 2) {
+		if err := cmp.Or(a.add(t.Context(), run, "", ""), a.addWithLostWrite(t.Context(), run)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	a.report(t)
+	for _, kind := range []string{"leader of a term", "restart", "installed snapshot", "order of equal times"} {
+		if a.checked[kind] == 0 {
+			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)
+		}
+	}
+}
+
+func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
+	testenv.Nightly(t)
+	const minRuns = 300
+	root, err := harness.SourceRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := cmp.Or(*keptRuns, t.TempDir())
+	if _, err := os.Stat(filepath.Join(dir, "mutants")); err != nil {
+		m := maker{t, root, dir, filepath.Join(t.TempDir(), "checker")}
+		m.run(root, nil, "go", "build", "-o", m.checker, "./cmd/checker")
+		m.simulateMutants()
+		m.simulateLibraries()
+	}
+	corpus, err := mutants.Load(filepath.Join(root, "ci", "mutants"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	layers := make(map[string]string)
+	for _, m := range corpus {
+		layers[m.Name] = m.Layer
+	}
+	a := newAudit()
+	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.Name() != "verdict.json" {
+			return err
+		}
+		run, err := load(rundir.Directory(filepath.Dir(path)))
+		if err != nil {
+			return err
+		}
+		bug := filepath.Base(filepath.Dir(run.Dir))
+		return a.add(t.Context(), run, bug, layers[bug])
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.report(t)
+	if a.runs < minRuns {
+		t.Errorf("only %d runs were compared, want %d", a.runs, minRuns)
+	}
+}
+
+func load(dir rundir.Directory) (*reports.Run, error) {
+	run, runErr := rundir.Load(dir)
+	judgement, judgementErr := rundir.LoadJudgement(dir)
+	if err := errors.Join(runErr, judgementErr); err != nil {
+		return nil, err
+	}
+	return publish.Report(run, judgement), nil
+}
+
+// maker makes the run directories of the nightly test in dir.
+type maker struct {
+	*testing.T
+	root, dir, checker string
+}
+
+// run returns the output of a command. Its exit status may be a verdict, so only a command that cannot start fails.
+func (m maker) run(dir string, env []string, program string, args ...string) []byte {
+	command := exec.CommandContext(m.Context(), program, args...)
+	command.Dir = dir
+	command.Env = append(os.Environ(), env...)
+	output, err := command.Output()
+	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
+		m.Fatal(err)
+	}
+	return output
+}
+
+// simulateMutants keeps the first failed run of each mutant, and its test of one rule, which is often valid.
+func (m maker) simulateMutants() {
+	var power reports.Power
+	output := m.run(m.root, nil, m.checker, "power", "--json", "--seeds=4", "--runs="+m.TempDir())
+	if err := json.Unmarshal(output, &power); err != nil {
+		m.Fatalf("read the result of checker power: %v", err)
+	}
+	for i, mutant := range power.Mutants {
+		command := cmp.Or(mutant.Virtual.Repeat, reports.ShellWord(m.checker)+" simulate --seed="+strconv.Itoa(i+1))
+		place := fmt.Sprintf(" --runs=%s --name=%s", reports.ShellWord(filepath.Join(m.dir, "mutants")), mutant.Name)
+		m.run(m.dir, nil, "sh", "-c", command+place)
+		// The test of a rule replaces the workload and the faults.
+		program, _, _ := strings.Cut(command, " simulate")
+		m.run(m.dir, nil, "sh", "-c", program+" simulate --seed=1 --rule="+rules.All[i%len(rules.All)].Name+place)
+	}
+}
+
+// simulateLibraries searches for each planted bug, and keeps the failed runs and two more.
+func (m maker) simulateLibraries() {
+	var bugs map[string]struct {
+		libraryedit.Edit `yaml:",inline"`
+		System           string
+	}
+	text, err := os.ReadFile(filepath.Join(m.root, "ci", "bench", "planted", "development.yaml"))
+	if err := errors.Join(err, yaml.Unmarshal(text, &bugs)); err != nil {
+		m.Fatal(err)
+	}
+	releases := map[string]string{
+		"hashicorp-raft": "github.com/hashicorp/raft@v1.7.3", "etcd-raft": "go.etcd.io/raft/v3@v3.7.0",
+	}
+	for name, bug := range bugs {
+		source := m.TempDir()
+		module, version, _ := strings.Cut(releases[bug.System], "@")
+		if err := errors.Join(libraryedit.CopyRelease(m.Context(), source, module, version), bug.Apply(source)); err != nil {
+			m.Fatal(err)
+		}
+		flags := []string{"--system=" + bug.System, "--system-version=" + source, "--runs=" + filepath.Join(m.dir, name)}
+		m.run(source, nil, m.checker, append([]string{"simulate", "--seed=1", "--budget=30s", "--shrink=0"}, flags...)...)
+		for _, seed := range []string{"1", "2"} {
+			m.run(source, nil, m.checker, append([]string{"run", "--cluster=virtual", "--time-limit=15s", "--rate=30",
+				"--nemesis=kill,partition,remove", "--seed=" + seed}, flags...)...)
+		}
+	}
+}

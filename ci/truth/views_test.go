@@ -1,0 +1,148 @@
+package truth
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/linearizability"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// view is what a report may know of a run.
+type view struct {
+	name      string
+	hasTraces bool
+	// isFresh is true if each status shows its node as it is at the time of the poll.
+	isFresh bool
+	// statuses changes the polls of a history. It may be nil.
+	statuses func([]histories.Event) []histories.Event
+}
+
+var views = []view{
+	{name: "black box", isFresh: true},
+	{name: "traces", hasTraces: true, isFresh: true},
+	{name: "slow statuses", statuses: slowly},
+	{name: "stale statuses", statuses: stalely},
+}
+
+// of returns the run as it would be with only what the view shows.
+func (v view) of(ctx context.Context, whole *reports.Run) *reports.Run {
+	if v.hasTraces {
+		return whole
+	}
+	r := *whole
+	r.Traces = nil
+	r.Dir = "" // The directory has the messages.
+	if v.statuses != nil {
+		r.History = v.statuses(r.History)
+	}
+	r.Results = slices.DeleteFunc(slices.Clone(r.Results), func(result checkers.Result) bool {
+		switch result.Evidence.(type) {
+		case *checkers.InvariantsEvidence, *checkers.LeadersEvidence:
+			return true
+		}
+		return false
+	})
+	blind := &checkers.Run{Nodes: r.Nodes, History: r.History, Faults: r.Faults}
+	r.Results = append(r.Results, checkers.JudgeAll(ctx, blind, []checkers.Checker{new(checkers.Leaders)})...)
+	r.Verdict = string(checkers.Overall(r.Results))
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
+	r.Title, r.Kind = reports.TitleOf(&r)
+	return &r
+}
+
+// slowly polls the nodes only every two seconds, so that a poll is late and misses a short state.
+func slowly(history []histories.Event) []histories.Event {
+	const interval = 2 * time.Second
+	type poll struct {
+		node string
+		at   time.Duration
+	}
+	history = slices.Clone(history)
+	seen := make(map[poll]bool)
+	for i := range slices.Backward(history) {
+		e := &history[i]
+		if !isPoll(e) {
+			continue
+		}
+		e.Time = e.Time.Truncate(interval) + interval
+		if seen[poll{e.Node, e.Time}] {
+			e.Time = histories.Forever
+		}
+		seen[poll{e.Node, e.Time}] = true
+	}
+	return inOrder(history)
+}
+
+// stalely lets each node answer with a status of its own age, as from a cache. A leader that is deposed first reports
+// its old role with the new term, because it reads the two at different times.
+func stalely(history []histories.Event) (stale []histories.Event) {
+	const step = 700 * time.Millisecond
+	ages := make(map[string]time.Duration)
+	last := make(map[string]histories.Status)
+	for _, e := range history {
+		if isPoll(&e) {
+			ages[e.Node] = cmp.Or(ages[e.Node], step*time.Duration(1+len(ages)%3))
+			e.Time += ages[e.Node]
+			status := *e.Status
+			status.Loose = status.Up
+			e.Status = &status
+			if before := last[e.Node]; before.Role == "leader" && status.Role == "follower" && status.Term > before.Term {
+				mixed := e
+				mixed.Status = &histories.Status{Up: true, Loose: true, Role: "leader", Term: status.Term}
+				stale = append(stale, mixed)
+				e.Time += 100 * time.Millisecond
+			}
+			last[e.Node] = status
+		}
+		stale = append(stale, e)
+	}
+	return inOrder(stale)
+}
+
+func isPoll(e *histories.Event) bool { return e.Status != nil && e.F != histories.Exited }
+
+// inOrder sorts a history whose polls were moved, and drops those after its end. A poll gets the index of the event
+// before it, because the results refer to the indexes of the other events.
+func inOrder(history []histories.Event) []histories.Event {
+	slices.SortStableFunc(history, func(a, b histories.Event) int { return cmp.Compare(a.Time, b.Time) })
+	for len(history) > 0 && isPoll(&history[len(history)-1]) {
+		history = history[:len(history)-1]
+	}
+	for i := 1; i < len(history); i++ {
+		if isPoll(&history[i]) {
+			history[i].Index = history[i-1].Index
+		}
+	}
+	return history
+}
+
+// addWithLostWrite checks the reports that a valid run of a script would get if its first reads had missed their
+// writes. That gives the stories and the causes of wrong answers without the build of a mutant.
+func (a *audit) addWithLostWrite(ctx context.Context, valid *reports.Run) error {
+	const variants = 4
+	made := 0
+	for i, e := range valid.History {
+		if e.F != "read" || e.Type != histories.OK || e.Value.IsNil() || made == variants {
+			continue
+		}
+		made++
+		r := *valid
+		r.History = slices.Clone(r.History)
+		r.History[i].Value = histories.Nil
+		r.History[i].Revision = 0
+		checker := &linearizability.Checker{Object: linearizability.Register}
+		r.Results = checkers.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: r.History}, []checkers.Checker{checker})
+		r.Verdict = string(checkers.Overall(r.Results))
+		r.Title, r.Kind = reports.TitleOf(&r)
+		if err := a.add(ctx, &r, "", ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
