@@ -33,8 +33,8 @@ func stallOf(f checkers.Finding) (stall, bool) {
 	return stall{f.From, f.To, f.Nodes}, f.Class == checkers.ClassLiveness && f.From < f.To
 }
 
-// wholeStall is like [stallOf], but begins with an earlier stall that had not ended by then. A check may make its demand
-// long after the cluster has stopped serving.
+// wholeStall is like [stallOf], but begins with an earlier stall that had not ended by then. A check may make its
+// demand long after the cluster has stopped serving.
 func (r *Run) wholeStall(f checkers.Finding) (stall, bool) {
 	whole, isStall := stallOf(f)
 	for _, other := range checkers.Reported(r.checked(), r.Results...) {

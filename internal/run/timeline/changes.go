@@ -122,7 +122,7 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		if !f.HasEffect { // The request may have been enough for a bug.
 			deeds[0] = requested(f.Kind)
 		}
-		if f.Kind == "add" && f.Params["as"] == "learner" {
+		if deeds[1] == removed && f.Params["as"] == "learner" {
 			deeds[0].does = strings.TrimSuffix(deeds[0].does, ", without data") + " as an empty learner"
 		}
 		if f.HasEffect || f.Course.Began() {
@@ -176,7 +176,7 @@ func (t *Timeline) isHealedOutOfOrder(f *Fault, node string) bool {
 // mayRun reports whether no fault keeps the process of a node from starting at a time.
 func (t *Timeline) mayRun(node string, at time.Duration) bool {
 	stop := t.StopAt(node, at)
-	isRemoved := t.latestChange(node, at).Kind == "remove"
+	isRemoved := memberDeeds[t.latestChange(node, at).Kind][0] == removed
 	return !isRemoved && (stop == nil || t.Effects.Of(stop.Kind).Process == histories.ProcessPaused)
 }
 
@@ -187,10 +187,7 @@ func restartAfter(f *Fault) deed {
 	if f.LosesPower {
 		return deed{"restarts after its power failure", "restarted from a power failure"}
 	}
-	if f.Kind == "late-start" {
-		return deed{"starts for the first time", "started late"}
-	}
-	return restarts
+	return cmp.Or(map[string]deed{"late-start": {"starts for the first time", "started late"}}[f.Kind], restarts)
 }
 
 func damageBy(f *Fault) (d deed, damages bool) {

@@ -122,6 +122,8 @@ func (t *Timeline) LastRequest(node string, until statement.Record, keys ...stri
 }
 
 // RequestsOf returns the events that a script or a probe has caused without a fault.
+//
+// Deprecated: use [EventsOf]. This function stays exported because it was released.
 func RequestsOf(t *Timeline) (events []Event) {
 	for _, e := range t.requests {
 		if w := requestEvents[e.Key]; w.kind != "" {
