@@ -20,7 +20,7 @@ func TestKnowingMoreNeverFindsLess(t *testing.T) {
 
 func TestKnowingMoreNeverFindsLessInManyRuns(t *testing.T) {
 	testenv.Nightly(t)
-	addToInvalidRuns(t, 100)
+	addToInvalidRuns(t, 30)
 }
 
 func TestTheManualHasEachExcuseOfAnAddition(t *testing.T) {

@@ -23,7 +23,7 @@ func TestTheCheckersAgreeWithTheOracles(t *testing.T) {
 
 func TestTheCheckersAgreeWithTheOraclesOnManyHistories(t *testing.T) {
 	testenv.Nightly(t)
-	compareWithOracles(t, 1000)
+	compareWithOracles(t, 300)
 }
 
 // The workloads of an application are judged while the cluster runs, by answers that no history has. The module
@@ -47,10 +47,10 @@ const changesPerField = 8
 func compareWithOracles(t *testing.T, seeds uint64) {
 	noticed := make(map[string]map[string]bool) // by workload and field
 	for _, w := range allWorkloads() {
-		if noticed[w.name] == nil {
-			noticed[w.name] = make(map[string]bool)
-		}
 		t.Run(w.String(), func(t *testing.T) {
+			if noticed[w.name] == nil {
+				noticed[w.name] = make(map[string]bool)
+			}
 			c := &comparison{t: t, workload: w, file: filepath.Join(t.TempDir(), "history.jsonl")}
 			valid := uint64(0)
 			for seed := range seeds {

@@ -139,7 +139,10 @@ func readsOnlyWhatWasPut(h history) bool {
 // a watch delivered it. The state is the number of changes that were made.
 func wasMadeByClients(h history, log []histories.Micro) bool {
 	h = h.where(func(op *operation) bool { return op.f != "range" && op.mayTakeEffect() })
-	return hasOrder(h, inRealTime, 0, func(made int, op *operation) (int, bool) {
+	before := func(a, b *operation) bool { // docs/checkers.md exempts two changes without revisions
+		return inRealTime(a, b) && (a.revision != 0 || b.revision != 0 || b.f == "watch")
+	}
+	return hasOrder(h, before, 0, func(made int, op *operation) (int, bool) {
 		if op.f == "watch" {
 			return made, !slices.ContainsFunc(steps(op.value), func(change histories.Micro) bool {
 				return !slices.ContainsFunc(log[:made], change.Equal)
