@@ -44,6 +44,7 @@ func (c *watchChecker) Check(_ context.Context, run *checkers.Run) checkers.Resu
 		log.Check()
 	}
 	checkReads(found, operations)
+	checkDeletes(found, operations)
 	result := found.Result()
 	if result.Verdict == checkers.Invalid {
 		return result
@@ -79,6 +80,29 @@ func checkReads(found *checkers.Findings, operations []histories.Operation) {
 				break
 			}
 		}
+	}
+}
+
+// checkDeletes reports two deletes that both claim to have removed an item at one revision. A watch shows only one.
+func checkDeletes(found *checkers.Findings, operations []histories.Operation) {
+	type deletion struct {
+		space          string
+		item, revision int64
+	}
+	first := make(map[deletion]*histories.Operation)
+	for i := range operations {
+		op := &operations[i]
+		item, isSingle := op.Input.Int()
+		if op.F != Delete || !isSingle || !confirmsChange(op) {
+			continue
+		}
+		d := deletion{op.Key, item, op.Revision}
+		if first[d] == nil {
+			first[d] = op
+			continue
+		}
+		found.Add("contradiction", []histories.Operation{*first[d], *op},
+			"two deletes of item %d of %s were both acknowledged with revision %d", item, op.Key, op.Revision)
 	}
 }
 
