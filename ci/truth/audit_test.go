@@ -214,6 +214,12 @@ func (r *reading) restarts(failure story.Failure, steps []story.Step) {
 		if !isRestart || e.Time >= failure.At || !r.facts.has(failure.Node, invariants.Boot, e.Time, e.Time+10*rounding) {
 			continue
 		}
+		if slices.ContainsFunc(r.facts.history, func(next histories.Event) bool {
+			return next.Time == e.Time && next.Index > e.Index && next.Fault != nil && next.Fault.Phase == histories.Inject &&
+				slices.Contains(next.Fault.Nodes, failure.Node)
+		}) {
+			continue // The next fault may have kept the node down, so the start may be a later one.
+		}
 		isTold := slices.ContainsFunc(steps, func(s story.Step) bool {
 			hasTime := s.At == e.Time || strings.Contains(s.Text, checkers.Clock(e.Time))
 			return hasTime && restartWords.MatchString(s.Text) && strings.Contains(s.Text, failure.Node)

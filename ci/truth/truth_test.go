@@ -76,7 +76,7 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 		}
 	}
 	a.report(t)
-	for _, kind := range []string{"leader of a term", "restart", "installed snapshot", "order of equal times"} {
+	for _, kind := range []string{"leader of a term", "restart", "written snapshot", "order of equal times"} {
 		if a.checked[kind] == 0 {
 			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)
 		}

@@ -175,8 +175,8 @@ func (t *Timeline) isHealedOutOfOrder(f *Fault, node string) bool {
 
 // mayRun reports whether no fault keeps the process of a node from starting at a time.
 func (t *Timeline) mayRun(node string, at time.Duration) bool {
-	stop := t.StopAt(node, at)
-	isRemoved := memberDeeds[t.latestChange(node, at).Kind][0] == removed
+	stop, change := t.StopAt(node, at), t.latestChange(node, at)
+	isRemoved := memberDeeds[change.Kind][0] == removed && change.IsActive(at)
 	return !isRemoved && (stop == nil || t.Effects.Of(stop.Kind).Process == histories.ProcessPaused)
 }
 
