@@ -470,7 +470,8 @@ func (n *Night) left() string {
 	case left == 0:
 		return ""
 	case n.Ended.IsZero():
-		return plural(left, "test") + " not run: in progress, or the checker was killed; checker nightly --resume continues"
+		return plural(left, "test") + " not finished: in progress, or the checker was killed; " +
+			"checker nightly --resume continues"
 	default:
 		return plural(left, "test") + " not run: the budget was used up, or the nightly run was interrupted"
 	}

@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -55,4 +56,17 @@ func TestAPageNamesTheChangedLinesInItsEvidence(t *testing.T) {
 	r.Changed = []string{"<raft>/log.go:3 is in the stack"}
 	wants(t, written(t, WriteHTML, r), "Changed line:</strong> &lt;raft&gt;/log.go:3 is in the stack.")
 	wants(t, written(t, WriteSummary, r), "Changed line: ", "log.go:3 is in the stack.")
+}
+
+func TestTheTicketNamesTheGuiltyCommitAsText(t *testing.T) {
+	run := &Run{Verdict: "invalid", Origin: "0123456789ab Use <b>leases</b>: it fails 7 of 9 variants"}
+	for _, write := range []func(io.Writer, *Run) error{WriteHTML, WriteSummary} {
+		var ticket strings.Builder
+		if err := write(&ticket, run); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(ticket.String(), "0123456789ab Use &lt;b&gt;leases&lt;/b&gt;: it fails 7 of 9 variants") {
+			t.Errorf("the commit is missing in:\n%.2000s", ticket.String())
+		}
+	}
 }

@@ -77,7 +77,7 @@ func TestABugThatANightFindsLateAndJustBeforeItIsKilledGetsItsCommit(t *testing.
 	testenv.Nightly(t)
 	r := newNightlyRepository(t, virtualSearch)
 	r.runJob("10s")
-	guilty := r.commitEdit(panicsAtStepDown.file, panicsAtStepDown.correct, panicsAtStepDown.wrong)
+	guilty := r.commitEdit(forgetsItsLog.file, forgetsItsLog.correct, forgetsItsLog.wrong)
 	for range 2 {
 		r.commitHarmless(1)
 		if status, log := r.runJob("10s --nemesis none"); status == 1 {
@@ -97,7 +97,7 @@ func TestABugThatANightFindsLateAndJustBeforeItIsKilledGetsItsCommit(t *testing.
 		links, _ := filepath.Glob("/proc/[0-9]*/cwd")
 		return !slices.ContainsFunc(links, func(link string) bool { return files.Same(link, r.last) })
 	})
-	night := r.wantNight("4m", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
+	night := r.wantNight("3m", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
 	for _, name := range []string{"report.html", "summary.md"} {
 		ticket := read(t, filepath.Join(r.last, "capsize-runs", night.Tests[0].Failures[0].Run.Path, name))
 		if !strings.Contains(ticket, "commit "+guilty[:12]+" fails") {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -68,9 +69,15 @@ func (s *Server) searchResults() []site.Run {
 		}
 	}
 	for _, page := range s.store.Pages(rundir.SearchesName, rundir.SearchRecord, maxTrendSearches) {
-		var search struct{ Name, Verdict, Headline string }
+		var search struct {
+			Name, Verdict, Headline string
+			InProgress              bool
+		}
 		if isOfNight[page.Path] || json.Unmarshal(s.read(page.Path+"/"+rundir.SearchRecord), &search) != nil {
 			continue
+		}
+		if search.InProgress && search.Verdict != string(reports.Invalid) || strings.HasSuffix(search.Name, reports.Again) {
+			continue // it has no verdict yet, or belongs to a night
 		}
 		digest := reports.Digest{Name: search.Name, Started: page.Made, Verdict: search.Verdict, Headline: search.Headline}
 		results = append(results, site.Run{Digest: digest, Path: page.Path, IsSearch: true})

@@ -202,12 +202,9 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 		next := c.untried[0]
 		c.untried = c.untried[1:]
 		answers, err := r.failsWith(ctx, next, c.entry, release)
-		if err != nil {
+		if err != nil || ctx.Err() != nil {
+			// A repetition that was interrupted shows nothing.
 			return err
-		}
-		if ctx.Err() != nil {
-			// A repetition that was interrupted would wrongly count as passed.
-			return nil
 		}
 		c.Repeated++
 		if answers[0] == recurrence.Fails {
@@ -220,12 +217,8 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 	// none was left to repeat, in which case [entryComparison.needsMore] allows a step only if there is one.
 	variant := r.variantOf(c.passedByRelease[c.Variants()%len(c.passedByRelease)])
 	answers, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
-	if err != nil {
+	if err != nil || ctx.Err() != nil {
 		return err
-	}
-	if ctx.Err() != nil {
-		// A variant that was interrupted would wrongly count as passed.
-		return nil
 	}
 	c.Release.Add(answers[0])
 	c.Copy.Add(answers[1])
@@ -239,8 +232,7 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 }
 
 // failsWith runs a test with each of the versions of the system. It returns their answers in the same order. A run
-// fails if it meets the entry or a violation. A violation of the working copy is recorded as a failure of the
-// search.
+// fails if it meets the entry or a violation. A violation of the working copy is recorded as a failure.
 func (r *releaseComparison) failsWith(
 	ctx context.Context, t trial.Test, entry known.Entry, versions ...string,
 ) ([]recurrence.Answer, error) {

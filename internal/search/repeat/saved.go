@@ -140,7 +140,8 @@ func (s Suite) explore(ctx context.Context, plan harness.Plan, wanted Variants) 
 	entries, _ := os.ReadDir(searches) // without the directory there is no result
 	for _, entry := range slices.Backward(entries) {
 		search, err := publish.LoadSearch(filepath.Join(searches, entry.Name()))
-		if err == nil && search.Name == plan.Name && search.Started.After(began) { // others may share the directory
+		// Other searches may share the directory.
+		if err == nil && search.Name == plan.Name && search.Started.After(began) && !search.InProgress {
 			return search, nil
 		}
 	}
