@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -97,7 +98,7 @@ func TestABugThatANightFindsLateAndJustBeforeItIsKilledGetsItsCommit(t *testing.
 		links, _ := filepath.Glob("/proc/[0-9]*/cwd")
 		return !slices.ContainsFunc(links, func(link string) bool { return files.Same(link, r.last) })
 	})
-	night := r.wantNight("3m", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
+	night := r.wantNight("4m", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
 	for _, name := range []string{"report.html", "summary.md"} {
 		ticket := read(t, filepath.Join(r.last, "capsize-runs", night.Tests[0].Failures[0].Run.Path, name))
 		if !strings.Contains(ticket, "commit "+guilty[:12]+" fails") {
@@ -116,7 +117,7 @@ func TestACommitThatKeepsTheClusterFromStartingIsAFailure(t *testing.T) {
 	r.wantNight("90s", "1 failure: 1 new.", map[string]reports.FailureState{guilty: reports.FailureNew})
 	r.wantNight("30s", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
 	r.commitEdit("raft.go", wrong, correct)
-	r.wantNight("40s", "No failure; 1 gone.", map[string]reports.FailureState{guilty: reports.FailureGone})
+	r.wantNight("2m", "No failure; 1 gone.", map[string]reports.FailureState{guilty: reports.FailureGone})
 }
 
 func TestAFailureIsNotGoneInANightThatHasLostItsHook(t *testing.T) {
@@ -131,11 +132,14 @@ func TestAFailureIsNotGoneInANightThatHasLostItsHook(t *testing.T) {
 	// Clients hardly notice that a node forgets its vote, so only the hooks find this bug.
 	const correct, wrong = "r.persistVote(req.Term, req.RPCHeader.Addr)", "r.persistVote(req.LastLogTerm, req.RPCHeader.Addr)"
 	r.commitEdit("raft.go", correct, wrong)
-	r.wantNight("90s", "1 failure: 1 first seen.", nil)
+	r.wantNight("60s", "1 failure: 1 first seen.", nil)
 	r.commitEdit("raft.go", wrong, correct)
-	// The name collides with a function that the hooks add.
-	r.commitEdit("util.go", "\nfunc ", "\nfunc capsizeLoseAll(int) {}\n\nfunc ")
-	status, log := r.runJob("60s")
+	// No hook can follow the answer to a vote through a variable of the package.
+	answer := regexp.MustCompile(`(?s)(func \(r \*Raft\) requestVote\(.*?)rpc\.Respond\(`)
+	path := filepath.Join(r.dir, "raft.go")
+	write(t, path, answer.ReplaceAllString(read(t, path), "var respond = (*RPC).Respond\n${1}respond(&rpc, "))
+	r.commit("Answer through a variable")
+	status, log := r.runJob("30s")
 	_, summary := r.lastNight()
 	for _, text := range []string{"1 not shown to be gone", "Lost checks", "the failure could go unnoticed"} {
 		if status != 1 || !strings.Contains(summary, text) {

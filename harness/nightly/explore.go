@@ -61,7 +61,7 @@ func keysOfSearch(set plankey.Set) []string {
 func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
 	left := time.Until(end)
 	rareTurn := end.Add(-max(left/2, min(2*usefulTraceTime, left*3/4)))
-	k.examine(ctx, shareOf(end, 2), false)
+	k.examine(ctx, end, false)
 	var searches []*reports.Exploration
 	for seed := k.test.Plan.Seed; ctx.Err() == nil && (searches == nil || time.Until(end) >= minExplore); seed++ {
 		until := end
