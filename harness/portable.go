@@ -44,9 +44,6 @@ func (r *recorded) addInputs(report *reports.Run) {
 		} else if !r.Facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
 			report.Elsewhere += " --schedule schedule.yaml"
 		}
-		if path == r.Dir.Plan() && r.Facts.Program != nil {
-			text = append(rundir.ChecksumLines(r.Facts.Program.Checksums), text...)
-		}
 		if path == r.Dir.Plan() && report.Verdict == StatusInvalid.String() {
 			text = append([]byte(rundir.FailureMark+"\n"), text...)
 		}

@@ -43,7 +43,7 @@ func TestTheKeyPackageChoosesTheSimulator(t *testing.T) {
 	}
 }
 
-func TestASavedPlanNamesTheProgramsThatHaveChanged(t *testing.T) {
+func TestThePlanOfAReportNamesTheProgramsThatHaveChanged(t *testing.T) {
 	plan := DefaultPlan()
 	path := filepath.Join(t.TempDir(), "plan.yaml")
 	if err := plan.Save(path); err != nil {
@@ -54,6 +54,14 @@ func TestASavedPlanNamesTheProgramsThatHaveChanged(t *testing.T) {
 	}
 	if loaded, err := LoadPlan(path); err != nil || loaded.Nodes != plan.Nodes {
 		t.Fatalf("the plan has %d nodes: %v", loaded.Nodes, err)
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ofReport, _ := portable(text)
+	if err := os.WriteFile(path, ofReport, 0o644); err != nil {
+		t.Fatal(err)
 	}
 	changed := rundir.ChangedPrograms(path, map[string]string{"bin/a b": "03", "c\nnodes: 0": "02"})
 	if len(changed) != 1 || changed[0] != "bin/a b" {

@@ -53,22 +53,16 @@ func checksumOf(path string) (string, error) {
 	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
 
-// ChecksumLines returns the comments by which a plan names the programs that have run it.
-func ChecksumLines(checksums map[string]string) []byte {
-	var lines []byte
-	for _, name := range slices.Sorted(maps.Keys(checksums)) {
-		lines = fmt.Appendf(lines, "%s%s %+q\n", checksumMark, checksums[name], name)
-	}
-	return lines
-}
-
-// AddChecksums adds [ChecksumLines] to a saved plan.
+// AddChecksums adds the comments by which a saved plan names the programs that have run it.
 func AddChecksums(plan string, checksums map[string]string) error {
 	text, err := os.ReadFile(plan)
 	if err != nil {
 		return err
 	}
-	return WriteFile(plan, append(text, ChecksumLines(checksums)...))
+	for _, name := range slices.Sorted(maps.Keys(checksums)) {
+		text = fmt.Appendf(text, "%s%s %+q\n", checksumMark, checksums[name], name)
+	}
+	return WriteFile(plan, text)
 }
 
 // ChangedPrograms returns the names of the programs that had other checksums when a plan was saved.
@@ -77,7 +71,7 @@ func ChangedPrograms(plan string, present map[string]string) (changed []string) 
 	for line := range strings.Lines(string(text)) {
 		var checksum, name string
 		_, err := fmt.Sscanf(line, checksumMark+"%s %q", &checksum, &name)
-		if err == nil && present[name] != checksum && !slices.Contains(changed, name) {
+		if err == nil && present[name] != checksum {
 			changed = append(changed, name)
 		}
 	}
