@@ -59,7 +59,7 @@ func (p *resolvedPlan) space() (explore.System, error) {
 	s := explore.System{
 		MaxValueSize: p.system.maxValueSize, MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete(), ExtraClients: true,
 		Groups: p.groupsToAimAt, Workloads: []string{p.Workload}, PreloadEntrySize: p.preloadEntrySize(),
-		Survives: p.declaredTraits().Survives,
+		Survives: p.declaredTraits().Survives, ServeWithin: p.system.promises.ServeWithin,
 	}
 	for _, setting := range p.drawnSettings() {
 		switch {
@@ -159,6 +159,7 @@ func (p resolvedPlan) draw(seed uint64, s explore.System, set plankey.Set) (Plan
 	if !set[plankey.RecoveryLimit] {
 		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
 	}
+	s.ServeWithin = 0 // Without overtime, no drawn fault can last that long.
 	if promises := p.system.promises; !set[plankey.Overtime] || p.Overtime > 0 {
 		s.ServeWithin, s.AnyQuorum = promises.ServeWithin, promises.AnyQuorum
 	}

@@ -43,7 +43,7 @@ var leases = []Rule{
 		Name:      "transfer-ends-lease",
 		Section:   "dissertation 3.10",
 		Script:    transferEndsLease,
-		Rounds:    2,
+		Rounds:    3,
 		Reads:     true,
 		Timed:     true,
 		Statement: "A transfer of the leadership ends a read lease",
@@ -113,8 +113,8 @@ func withinLease(s *moves.Player, renewed float64, what string) moves.Observatio
 // readAtOldLeader waits until two followers have committed a write, and reads it at their former leader.
 func readAtOldLeader(s *moves.Player, old, one, other string) {
 	s.Leaders.Serve(one, other)
-	s.Clients.Ask(old)
 	s.Confirm(s.Clients.Acknowledged())
+	s.Clients.Ask(old)
 	s.Wait(staleAnswerWait)
 }
 
@@ -148,15 +148,17 @@ func leaseCountsFromRequest(s *moves.Player) {
 	}
 	// Only the link of the follower is released, because the new leader's link also has messages of the new term.
 	s.Links.Release(followerAfterElection(s, b, c), a)
+	s.Confirm(s.Clients.Acknowledged())
 	s.Wait(arrivalWait)
 	s.Clients.Ask(a)
-	s.Confirm(s.Clients.Acknowledged(), s.Nodes.StillLeads(a))
+	s.Confirm(s.Nodes.StillLeads(a))
 	s.Wait(staleAnswerWait)
 }
 
 // transferEndsLease tests that a transfer of the leadership ends the lease, because the voters grant their votes at
 // once. In the first round A hears nothing from the beginning. That would stop a transfer which first needs an answer
-// or a new connection, so in the second round A is cut off only when B campaigns, before B's request arrives.
+// or a new connection, so in the second round A is cut off only when B campaigns, before B's request arrives. In the
+// third, B is asked to campaign only when A has given up the transfer, and has renewed its lease with C.
 func transferEndsLease(s *moves.Player) {
 	// These times are in elections.
 	const (
@@ -164,24 +166,35 @@ func transferEndsLease(s *moves.Player) {
 		requestLife = 2
 		// deafLimit is how long B may take to campaign while A hears nothing, and so cannot renew its lease.
 		deafLimit = 0.25
+		// abortWait lets A give up the transfer, which it should do after one election timeout.
+		abortWait = 1.25
 	)
 
 	s.Nodes.NeedRoles()
 	a, b, c := beginWithThree(s)
 	term := s.Nodes.Term(b)
+	awaitCampaign := func(limit float64) bool {
+		return s.Watch(limit, func() bool { return s.Nodes.Term(b) > term || s.Nodes.Leads(b) })
+	}
 	s.Clients.Ask(a)
-	limit := deafLimit
-	if s.Round == 0 {
+	switch s.Round {
+	case 0:
 		s.Links.Deafen(a)
-	} else {
+		s.Leaders.Transfer(b, requestLife)
+		awaitCampaign(deafLimit)
+	case 1:
 		s.Links.DelayTo(a, s.Delays(1))
-		limit = requestLife
-	}
-	s.Leaders.Transfer(b, requestLife)
-	hasCampaigned := s.Watch(limit, func() bool { return s.Nodes.Term(b) > term || s.Nodes.Leads(b) })
-	s.Links.Connect(b, c)
-	if s.Round > 0 {
+		s.Leaders.Transfer(b, requestLife)
+		hasCampaigned := awaitCampaign(requestLife)
 		s.Confirm(s.Nodes.WithTerms(moves.Saw(hasCampaigned, "%s campaigned at the request for a transfer", b)))
+	default:
+		s.Links.Connect(a, c)
+		s.Leaders.Transfer(b, requestLife)
+		s.Wait(abortWait)
+		s.Clients.Ask(a)
+		s.Links.Deafen(a)
+		awaitCampaign(deafLimit)
 	}
+	s.Links.Connect(b, c)
 	readAtOldLeader(s, a, b, c)
 }

@@ -74,7 +74,8 @@ type lifecycle struct {
 func (s *System) promisedKinds() []lifecycleKind {
 	return lists.Filter(lifecycleKinds, func(kind lifecycleKind) bool {
 		fault := builtIn(kind.fault)
-		isPromised := slices.Contains(s.Survives, kind.promise)
+		isJudged := kind.promise != traits.StalledDisk || s.ServeWithin > 0
+		isPromised := isJudged && slices.Contains(s.Survives, kind.promise)
 		return isPromised && (s.Works == nil || s.Works(fault, fault.About().WithDefaults(nil)))
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
@@ -39,5 +40,24 @@ func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 				t.Errorf("%q draws %q, want %q", promise, got, want)
 			}
 		})
+	}
+}
+
+func TestAStalledDiskOutlastsTheTimeInWhichAQuorumMustServe(t *testing.T) {
+	plan := harness.DefaultPlan()
+	space, err := plan.Space()
+	if err != nil {
+		t.Fatal(err)
+	}
+	of := subjecttest.Calibrated(plan, true)
+	of.System.Survives = []string{traits.StalledDisk}
+	of.System.ServeWithin = space.ServeWithin
+	next, err := New(of).Next()
+	if err != nil || next == nil {
+		t.Fatalf("%v, %v", next, err)
+	}
+	limit, err := time.ParseDuration(next.Plan.ServeWithin)
+	if stall := next.Faults.Steps[0]; err != nil || stall.Duration <= limit || next.Plan.TimeLimit <= stall.Duration {
+		t.Errorf("the stall lasts %s of %s, and the limit is %q", stall.Duration, next.Plan.TimeLimit, next.Plan.ServeWithin)
 	}
 }
