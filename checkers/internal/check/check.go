@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
@@ -60,6 +61,8 @@ type Run struct {
 	Breaches []BrokenAssumption
 	// Traits is what the system file says about the behaviour of the nodes.
 	Traits traits.Declared
+	// Unobserved has the invariants for which the traces have too little, because hooks in the Raft library are lost.
+	Unobserved []invariants.Invariant
 	// Checksums is true if the system promises to detect damaged files and messages.
 	Checksums bool
 	// Faults has the effects of the faults by their names.

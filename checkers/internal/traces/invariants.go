@@ -37,8 +37,6 @@ type Invariants struct {
 	AppliedTerms bool
 	// Observed is true if the traces come from hooks in a Raft library, and have enough for only some of the invariants.
 	Observed bool
-	// Unobserved has further invariants for which such traces have too little, because some of the hooks are lost.
-	Unobserved []invariants.Invariant
 }
 
 // Name is "raft-invariants".

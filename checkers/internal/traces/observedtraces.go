@@ -16,7 +16,7 @@ func (c *Invariants) checkObserved(ctx context.Context, run *check.Run) check.Re
 		evidence = withoutGaps(ctx, run, pass)
 	}
 	evidence.Untraced = nil // Such a node has not started the library.
-	unobservable := slices.Concat(invariants.Unobservable(), c.Unobserved)
+	unobservable := slices.Concat(invariants.Unobservable(), run.Unobserved)
 	slices.Sort(unobservable)
 	evidence.Unsupported = unobservable
 	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(unobservable, i) })

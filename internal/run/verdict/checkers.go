@@ -65,7 +65,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(o.ApplyLine != nil, &checkers.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
 	add(true,
 		&checkers.Invariants{
-			AppliedTerms: o.AppliedTerms, Observed: program.Observed, Unobserved: program.Unobserved,
+			AppliedTerms: o.AppliedTerms, Observed: program.Observed,
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
 			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
@@ -113,7 +113,7 @@ func input(run *rundir.Run, o Options) *checkers.Run {
 		Nodes: run.Facts.Nodes, History: run.History.Events, Traces: run.Traces, Logs: run.Logs, Messages: run.Messages,
 		Assertions: run.Assertions, Started: run.History.Header.Started, Unfinished: run.Facts.Ended.IsZero(),
 		JoinErrors: o.JoinErrors, Damaged: run.Damaged, HistoryCut: run.HistoryCut(), Checksums: run.Facts.Checksums,
-		Traits: o.Traits,
+		Traits: o.Traits, Unobserved: cmp.Or(run.Facts.Program, new(rundir.Program)).Unobserved,
 		Groups: run.Facts.Groups, LinksUnused: run.Facts.LinksUnused,
 		SetupFailed: run.Facts.SetupFailed,
 		Virtual:     run.Facts.Virtual,
