@@ -91,7 +91,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 			field.Name == "Failures" || field.Name == "GoTest" || field.Name == "JoinErrors" || field.Name == "DirectClients" ||
 			slices.Contains([]string{
 				"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal", "Conditions", "SetupFailed",
-				"Promises", "StatusAdvice", "FormsCluster", "WorkingCopy", "Shared", "Controls", "Changed",
+				"Promises", "StatusAdvice", "FormsCluster", "WorkingCopy", "Shared", "Controls", "Changed", "Origin",
 			}, field.Name)
 		if value.IsZero() != isNew {
 			t.Errorf("%s is %v", field.Name, value)
