@@ -42,7 +42,7 @@ func TestALineThatIsNoErrorIsQuotedOnlyIfItIsPeculiarToTheStall(t *testing.T) {
 		at := time.Duration(i) * 100 * time.Millisecond
 		log.WriteString(logged(at, "INFO the cache has skipped a page"))
 		if i >= 30 {
-			log.WriteString(logged(at, "INFO asking for votes") + logged(at, "INFO asking for votes"))
+			log.WriteString(strings.Repeat(logged(at, "INFO got 2 rejections"), 2))
 			log.WriteString(logged(at, fmt.Sprintf("INFO ignored the vote request %d", i)))
 		}
 	}
@@ -50,7 +50,7 @@ func TestALineThatIsNoErrorIsQuotedOnlyIfItIsPeculiarToTheStall(t *testing.T) {
 	defer files.close()
 	quotes := files.repeatedLines(stall{from: 3 * time.Second, to: 6 * time.Second})
 	got := lists.Join(quotes, "; ", func(q logQuote) string { return q.Line })
-	if want := "INFO ignored the vote request 59; INFO asking for votes"; got != want {
+	if want := "INFO ignored the vote request 59; INFO got 2 rejections"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -192,8 +192,8 @@ func (f *nodeFiles) stallMessages(s stall) []logQuote {
 var (
 	// unreachable matches the errors that only follow from a peer that is down or cut off.
 	unreachable = lazy.Compile(`(?i)connection (refused|reset)|i/o timeout|no route to|unreachable|\bdial\b`)
-	// refusal matches a line in which a node says that it does not do something.
-	refusal = lazy.Compile(`(?i)\b(ignor|reject|refus|den(y|i)|drop|discard|skip)`)
+	// refusal matches a line in which a node turns down a message. Requests that it drops only follow from the stall.
+	refusal = lazy.Compile(`(?i)\b(ignor|reject|refus|deny|deni)(e?[ds]?|ing)\b`)
 )
 
 // repetition is a kind of line in the log of one node.
