@@ -231,9 +231,11 @@ func (v *registerViolation) reverted(later *laterValues) string {
 	reads := slices.DeleteFunc(slices.Clone(later.reads), func(op histories.Operation) bool { return op.F != "read" })
 	if value, writes := writtenValue(*c.between); writes && value == c.new.value && !anyObserves(v.all, value) &&
 		len(reads) > 1 {
+		readers := lists.Map(reads, func(op histories.Operation) string { return op.Node })
+		slices.Sort(readers)
 		text = fmt.Sprintf("%s was acknowledged and then lost: no read ever returned %s, and %d later reads, on %s, "+
 			"returned %s; the first of them is %s",
-			describe(*c.between), c.new.name, len(reads), strings.Join(v.nodes, ", "), older, describe(c.again))
+			describe(*c.between), c.new.name, len(reads), strings.Join(slices.Compact(readers), ", "), older, describe(c.again))
 	} else {
 		text += fmt.Sprintf("; %s was lost: all nodes returned %s afterwards", c.new.name, older)
 	}
