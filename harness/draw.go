@@ -124,6 +124,15 @@ func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (
 	return resolved.draw(seed, s, plankey.SetOf(isSet))
 }
 
+// quorumPromises returns what the faults of a drawn test may demand of a quorum. If the user has turned overtime off,
+// no fault can last long enough for such a demand.
+func (p *resolvedPlan) quorumPromises(s explore.System, set plankey.Set) (serveWithin time.Duration, anyQuorum bool) {
+	if set[plankey.Overtime] && p.Overtime <= 0 {
+		return 0, s.AnyQuorum
+	}
+	return p.system.promises.ServeWithin, p.system.promises.AnyQuorum
+}
+
 func (p resolvedPlan) draw(seed uint64, s explore.System, set plankey.Set) (Plan, schedule.Schedule) {
 	ownFaults := p.hasOwnFaults(set) // they are meant for the plan's nodes and time
 	var t explore.Test
@@ -159,10 +168,7 @@ func (p resolvedPlan) draw(seed uint64, s explore.System, set plankey.Set) (Plan
 	if !set[plankey.RecoveryLimit] {
 		p.RecoveryLimit = max(p.RecoveryLimit, 10*s.Election.Round(time.Second/10))
 	}
-	s.ServeWithin = 0 // Without overtime, no drawn fault can last that long.
-	if promises := p.system.promises; !set[plankey.Overtime] || p.Overtime > 0 {
-		s.ServeWithin, s.AnyQuorum = promises.ServeWithin, promises.AnyQuorum
-	}
+	s.ServeWithin, s.AnyQuorum = p.quorumPromises(s, set)
 	works := s.Works
 	s.Works = func(fault schedule.Fault, params schedule.Params) bool {
 		return (works == nil || works(fault, params)) && (p.UpgradeTo != "" || !fault.About().Upgrades())
