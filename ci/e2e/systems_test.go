@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -76,7 +77,7 @@ func detectsALostVote(t *testing.T, tags string) {
 	for seed := range 5 {
 		c := newChecker(t, "run", "--system=etcd-raft", "--node-binary="+dir+"/node", "--nemesis=kill", "--nemesis-interval=2s",
 			"--time-limit=8s", "--rate=100", fmt.Sprintf("--seed=%d", seed+1))
-		if c.run(t) == 1 && strings.Contains(c.out.String(), "lost the vote in a restart") {
+		if c.run(t) == 1 && lostVote.MatchString(c.out.String()) {
 			return
 		}
 		t.Logf("%s", c.out.String())
@@ -273,3 +274,6 @@ func absolute(t *testing.T, path string) string {
 	}
 	return full
 }
+
+// lostVote matches each way in which the checker tells that a node has not kept its vote.
+var lostVote = regexp.MustCompile(`lost the vote in a restart|stored that term without a vote|no longer had that vote`)

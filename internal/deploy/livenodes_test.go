@@ -125,7 +125,7 @@ func TestTracesRaiseAnAlarmUnlessAFaultExplainsThem(t *testing.T) {
 		want   string
 	}{
 		"the vote is there":     {vote: "n2#2"},
-		"the vote is lost":      {vote: "", want: "n1 voted for #2 in term 2, but lost the vote"},
+		"the vote is lost":      {vote: "", want: "n1 voted for #2 in term 2, but no longer had that vote"},
 		"the disk lost it, too": {vote: "", faults: []histories.Event{wiped}},
 	} {
 		n, write := watched(t, true)

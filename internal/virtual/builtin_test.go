@@ -4,7 +4,6 @@ package virtual_test
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -90,12 +89,11 @@ func TestTheAdapterOfAUserRunsInVirtualTime(t *testing.T) {
 	}
 }
 
-func TestASystemWithoutGoSourceIsRefused(t *testing.T) {
-	for _, system := range []string{"zookeeper", "rqlite", "ovsdb"} {
+func TestOnlyASystemWithoutGoSourceNeedsTheSupervisor(t *testing.T) {
+	for system, want := range map[string]bool{"zookeeper": true, "rqlite": true, "ovsdb": true, "etcd": false} {
 		plan := builtInPlan(t, system)
-		usage, refused := errors.AsType[*harness.UsageError](plan.Validate())
-		if !refused || !strings.Contains(usage.Error(), "dragonboat, etcd, etcd-raft, hashicorp-raft, nats") {
-			t.Errorf("%s: %v", system, plan.Validate())
+		if plan.NeedsSupervisor() != want {
+			t.Errorf("%s needs the supervisor: %t", system, !want)
 		}
 	}
 	plan := builtInPlan(t, "etcd")
@@ -103,8 +101,8 @@ func TestASystemWithoutGoSourceIsRefused(t *testing.T) {
 		t.Error(err)
 	}
 	plan.NodeBinary = os.Args[0]
-	if err := plan.Validate(); err == nil {
-		t.Error("a program that was built before is accepted")
+	if !plan.NeedsSupervisor() {
+		t.Error("a program that was built before would be replaced by the source of its system")
 	}
 }
 
