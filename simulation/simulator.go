@@ -36,7 +36,7 @@ type share struct {
 // wanted is the failure that a person or a search wants of a seed.
 type wanted struct {
 	Checker  string              // that must find the violation; empty: any
-	Identity recurrence.Identity // of the failure, if there is a checker
+	Identity recurrence.Identity // of the failure; empty: any
 	Twice    bool                // the seed must fail again: a failure that does not come back with its seed is of no use
 	Report   bool                // the failure has a report
 	History  bool                // the result has the history, even without a failure
@@ -174,7 +174,8 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	if one.Swapless && m.Test != nil && !plan.Rules {
 		m.Test.Caveats = append(m.Test.Caveats, "the server has no method CompareAndSwap, so clients only read and write")
 	}
-	if m.Failed && (w.Checker == "" || w.Checker == m.Checker && w.Identity.Matches(m.Identity)) {
+	isWantedKind := w.Identity.Kind == "" || w.Identity.Matches(m.Identity)
+	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) && isWantedKind {
 		m.Failure = m.String() + one.stacks(m.decision)
 		if w.Report && m.judgement != nil {
 			m.Failure = one.report(t, plan, m.judgement)

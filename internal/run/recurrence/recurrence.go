@@ -4,7 +4,6 @@
 package recurrence
 
 import (
-	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
