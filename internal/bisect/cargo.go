@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/installs"
 )
 
 // This file keeps the builds of a bisection out of a directory that Cargo shares between checkouts. Cargo compares the
@@ -74,7 +73,7 @@ func hasCopy(target, file string) bool {
 	if err != nil {
 		return false
 	}
-	digest, err := installs.FileDigest(file)
+	digest, err := files.Checksum(file)
 	if err != nil {
 		return false
 	}
@@ -85,7 +84,7 @@ func hasCopy(target, file string) bool {
 		if err != nil || info.Size() != wanted.Size() {
 			return false
 		}
-		other, err := installs.FileDigest(path)
+		other, err := files.Checksum(path)
 		return err == nil && other == digest
 	})
 }

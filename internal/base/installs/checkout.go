@@ -32,7 +32,7 @@ func describe(ctx context.Context, dir string) (r record, isCheckout bool) {
 	source := []string{commit}
 	for _, name := range r.Modified {
 		// A file that was deleted has no digest.
-		digest, _ := FileDigest(filepath.Join(r.Root, name))
+		digest, _ := files.Checksum(filepath.Join(r.Root, name))
 		source = append(source, name, digest)
 	}
 	r.Source = digestOf(strings.Join(source, "\x00"))

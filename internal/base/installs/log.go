@@ -118,21 +118,9 @@ func digestOf(text string) string { return fmt.Sprintf("%.12x", sha256.Sum256([]
 func digestsOf(paths map[string]string) map[string]string {
 	digests := make(map[string]string)
 	for name, path := range paths {
-		if digest, err := FileDigest(path); err == nil {
+		if digest, err := files.Checksum(path); err == nil {
 			digests[name] = digest
 		}
 	}
 	return digests
-}
-
-// FileDigest returns a text that identifies the content of a file.
-func FileDigest(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = file.Close() }() // The file is only read.
-	hash := sha256.New()
-	_, err = io.Copy(hash, file)
-	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }

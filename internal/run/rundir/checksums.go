@@ -1,15 +1,14 @@
 package rundir
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
@@ -31,7 +30,7 @@ func ChecksumsOf(paths map[string]string) map[string]string {
 		key := fmt.Sprint(path, " ", info.Size(), " ", info.ModTime().UnixNano())
 		checksum, isKnown := knownChecksums.Load(key)
 		if !isKnown {
-			checksum, err = checksumOf(path)
+			checksum, err = files.Checksum(path)
 			if err != nil {
 				continue
 			}
@@ -40,17 +39,6 @@ func ChecksumsOf(paths map[string]string) map[string]string {
 		checksums[name] = checksum.(string)
 	}
 	return checksums
-}
-
-func checksumOf(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	hash := sha256.New()
-	_, err = io.Copy(hash, file)
-	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
 
 // AddChecksums adds the comments by which a saved plan names the programs that have run it.
