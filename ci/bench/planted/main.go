@@ -18,8 +18,8 @@
 // The seconds are then those of checker bisect. It fails if an answer is wrong. This mode also takes real.yaml, whose
 // bugs are mutants of the reference node, which a system file builds and runs as real processes.
 //
-// With -nights it plays ten nights of five minutes in virtual time, with 30 harmless commits and the four bugs that
-// -run selects, and prints when each bug was found, traced to its commit and called gone:
+// With -nights it runs the generated job for ten nights of five minutes, with 30 harmless commits and the four bugs
+// that -run selects, and prints when each bug was found, traced to its commit and called gone:
 //
 //	go run ./ci/bench/planted -nights [-bugs FILE,...] -run REGEXP [-out DIR] CHECKER
 package main

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,6 +25,7 @@ const (
 
 // A life says in which nights, from 1, something has happened to a bug. 0 means never.
 type life struct {
+	bug                               bug
 	name, commit                      string
 	added, fixed, found, traced, gone int
 }
@@ -42,45 +42,51 @@ func playNights(ctx context.Context, bugs map[string]bug, checkers []string) err
 	if err != nil {
 		return err
 	}
-	s := search{checker: checkers[0], system: first.System, workingCopy: filepath.Join(dir, "raft"), dir: dir}
-	if err := first.createRepository(ctx, s.workingCopy); err != nil {
+	job := nightlyJob{checker: checkers[0], system: first.System, repository: filepath.Join(dir, "raft")}
+	if err := first.createRepository(ctx, job.repository); err != nil {
 		return err
 	}
-	editable, err := first.otherFiles(s.workingCopy)
+	if err := job.generate(ctx); err != nil {
+		return err
+	}
+	editable, err := first.otherFiles(job.repository)
 	if err != nil {
 		return err
 	}
 	var lives []*life
 	for i, name := range names {
 		added := min(2+2*i, playedNights-bugLifetime)
-		lives = append(lives, &life{name: name, added: added, fixed: added + bugLifetime})
+		lives = append(lives, &life{bug: bugs[name], name: name, added: added, fixed: added + bugLifetime})
 		editable = slices.DeleteFunc(editable, func(path string) bool { return filepath.Base(path) == bugs[name].File })
 	}
 	random := rand.New(rand.NewPCG(1, 0))
 	var mistakes []error
 	var starts []time.Time
 	for night := 1; night <= playedNights; night++ {
-		for range harmlessPerNight {
-			if err := commitHarmless(ctx, s.workingCopy, fmt.Sprint("Change of day ", night), editable, random); err != nil {
+		// The bugs and their fixes come before a random one of the harmless commits.
+		position := random.IntN(harmlessPerNight)
+		for i := range harmlessPerNight {
+			if i == position {
+				if err := commitDue(ctx, job.repository, lives, night); err != nil {
+					return err
+				}
+			}
+			if err := commitHarmless(ctx, job.repository, fmt.Sprint("Change of day ", night), editable, random); err != nil {
 				return err
 			}
 		}
-		for _, l := range lives {
-			if err := l.commitDue(ctx, bugs[l.name], s.workingCopy, night); err != nil {
-				return err
-			}
-		}
-		_, output, err := s.runChecker(ctx, fmt.Sprint("night", night), "nightly", "--search", "--system", s.system,
-			"--system-version", ".", "--known", "shipped", "--only", "*-virtual", "--budget", nightBudget,
-			"--runs", filepath.Join(dir, "runs"), "--seed", fmt.Sprint(night))
-		var record reports.Night
-		if err := cmp.Or(err, json.Unmarshal(output, &record)); err != nil {
+		record, err := job.run(ctx, filepath.Join(dir, fmt.Sprint("night", night)))
+		if err != nil {
 			return fmt.Errorf("night %d: %w", night, err)
 		}
 		fmt.Printf("night %2d  %6s  %s\n", night, record.Spent.Round(time.Second), record.Headline())
 		starts = append(starts, record.Started)
-		for _, f := range record.Tests[0].Failures {
-			mistakes = append(mistakes, noteFailure(lives, f, starts))
+		for _, test := range record.Tests {
+			for _, f := range test.Failures {
+				fmt.Printf("          %s, %s, %d of %d variants, commit %.12s: %s\n", test.Cluster, f.State, f.Failed, f.Tried,
+					cmp.Or(f.Culprit, "unknown"), f.Title)
+				mistakes = append(mistakes, noteFailure(lives, f, starts))
+			}
 		}
 	}
 	fmt.Printf("\n%-36s %5s %5s %6s %5s %5s\n", "bug", "added", "found", "traced", "fixed", "gone")
@@ -90,18 +96,23 @@ func playNights(ctx context.Context, bugs map[string]bug, checkers []string) err
 	return errors.Join(mistakes...)
 }
 
-// commitDue commits the bug or its fix, if that is due before a night.
-func (l *life) commitDue(ctx context.Context, b bug, dir string, night int) (err error) {
-	switch night {
-	case l.added:
-		if err := b.commit(ctx, dir, "Change "+b.File); err != nil {
+// commitDue commits the bugs and the fixes that are due before a night.
+func commitDue(ctx context.Context, dir string, lives []*life, night int) (err error) {
+	for _, l := range lives {
+		switch night {
+		case l.added:
+			if err := l.bug.commit(ctx, dir, "Change "+l.bug.File); err != nil {
+				return err
+			}
+			l.commit, err = git(ctx, dir, "rev-parse", "HEAD")
+		case l.fixed:
+			_, err = git(ctx, dir, "revert", "--no-edit", l.commit)
+		}
+		if err != nil {
 			return err
 		}
-		l.commit, err = git(ctx, dir, "rev-parse", "HEAD")
-	case l.fixed:
-		_, err = git(ctx, dir, "revert", "--no-edit", l.commit)
 	}
-	return err
+	return nil
 }
 
 // noteFailure adds a failure of the latest night to the life of its bug, which only its commit identifies. starts has
@@ -109,7 +120,6 @@ func (l *life) commitDue(ctx context.Context, b bug, dir string, night int) (err
 func noteFailure(lives []*life, f *reports.NightFailure, starts []time.Time) error {
 	night := len(starts)
 	if f.Culprit == "" {
-		fmt.Printf("          %s, without a commit: %s\n", f.State, f.Title)
 		return nil
 	}
 	i := slices.IndexFunc(lives, func(l *life) bool { return l.commit == f.Culprit })
