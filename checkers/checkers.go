@@ -2,14 +2,16 @@
 // history, traces and logs, never a live cluster, and returns valid, invalid or unknown with evidence. It has a budget,
 // and returns unknown with the reason if that is exceeded. Evidence is data, which package reports shows.
 //
-// To write a checker, implement [Checker]. [JudgeAll] runs checkers, and applies the table of excuses to their
-// findings.
+// To write a checker, implement [Checker]. It reads a [Run] and returns a [Result], to which [Result.WithFindings] adds
+// one [Finding] for each violation. A [Table] is the simplest [Evidence]. The checker of a workload can build its whole
+// result with [Findings]. [JudgeAll] runs checkers, and applies the table of excuses to their findings.
 //
-// This package has the released names, and each of its files forwards to the packages in checkers/internal that have
-// the code. Follow the link of a type to see its fields and methods.
+// The code of the built-in checkers is in checkers/internal. To see the fields of one of them, or of its evidence,
+// follow the link in its declaration.
 package checkers
 
 import (
+	"context"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
@@ -30,27 +32,55 @@ const (
 // Worse returns the more severe of two verdicts: invalid before unknown before valid.
 func Worse(a, b Verdict) Verdict { return check.Worse(a, b) }
 
-// Run is the input of every checker: a finished run, read from its directory.
-type Run = check.Run
-
 // Limits bound the resources of a checker, and name the directory of its pictures.
-type Limits = check.Limits
+type Limits struct {
+	// Timeout limits the time of a check, unless it is 0.
+	Timeout time.Duration
+	// Memory limits the resident bytes of the whole process, unless it is 0.
+	Memory uint64
+	// Dir is the run directory. If it is empty, no pictures are written.
+	Dir string
+	// RequireComplete makes a result unknown that would be valid but incomplete: see [Result.Incomplete]. It
+	// also gives Porcupine all registers of a large history instead of a sample.
+	RequireComplete bool
+}
+
+// MarkIncomplete returns a result whose checker looked only for some violations of its property. It changes only a
+// valid result.
+func (l Limits) MarkIncomplete(result Result) Result {
+	return Result(check.Limits(l).MarkIncomplete(check.Result(result)))
+}
 
 // Checker decides one property.
-type Checker = check.Checker
+type Checker interface {
+	Name() string
+	Check(ctx context.Context, run *Run) Result
+}
 
 // FileChecker is a checker for histories that do not fit in memory.
-type FileChecker = check.FileChecker
+type FileChecker interface {
+	// CheckFile judges the history in a file instead of the run's history. The error is the reason why the file could not
+	// be read completely.
+	CheckFile(ctx context.Context, run *Run, path string) (Result, error)
+}
 
 // Order is a linearization of a key's history: its operations in an order that respects real time and explains all
 // results.
-type Order = check.Order
+type Order struct {
+	Key string `json:"key"`
+	// Verdict is valid if the order exists and was verified.
+	Verdict Verdict `json:"verdict"`
+	// Method names the method by which the key was decided.
+	Method string `json:"method,omitempty"`
+	// Invoked has the indices of the operations' invoke events, in order.
+	Invoked []int `json:"invoked,omitempty"`
+}
 
 // Orderer is a checker that can prove the verdict valid.
-type Orderer = check.Orderer
-
-// Result is what one checker found. Its JSON has the evidence, too, under the key that the evidence names.
-type Result = check.Result
+type Orderer interface {
+	// Orders calls yield with an order of each key. Its error is a defect of the checker, or the error of yield.
+	Orders(ctx context.Context, run *Run, yield func(Order) error) error
+}
 
 // Clock writes a time of a run in seconds since its start.
 func Clock(d time.Duration) string { return check.Clock(d) }
@@ -66,26 +96,6 @@ const (
 	// ClassCrash means that a process exited, or logged a crash.
 	ClassCrash = check.ClassCrash
 )
-
-// Finding is one violation. A checker reports it with [Result.WithFindings], and leaves the question whether a fault
-// explains it to [ApplyExcuses].
-type Finding = check.Finding
-
-// Excuse says why a finding is no evidence against the system.
-type Excuse = check.Excuse
-
-// Live checks a run in progress. Its alarms are definite; without an alarm the checkers of the finished run decide.
-type Live = check.Live
-
-// LiveChecker is a checker that can also check a run in progress.
-type LiveChecker = check.LiveChecker
-
-// AlarmOf returns the violation of a result for the events of a run so far. It returns false if there is none, or if a
-// fault explains it: see [Result.EffectiveVerdict].
-func AlarmOf(run *Run, r *Result) (alarm Alarm, raised bool) { return check.AlarmOf(run, r) }
-
-// Alarm is a violation that was found during a run.
-type Alarm = check.Alarm
 
 // Need names what a checker lacked in order to check everything that it can.
 type Need = check.Need
@@ -112,17 +122,13 @@ const (
 // NotChecked is the prefix of the summary of a checker without input from the system.
 const NotChecked = check.NotChecked
 
-// Symptom is what a [Finding] tells the title, the likely cause and the story of a run, so that none of them needs to
-// know its checker or the type of its evidence. A checker in another package can leave it empty.
-type Symptom = check.Symptom
-
 // Stall is a period in which some nodes did not serve.
 type Stall = check.Stall
 
 // Reported returns the complete findings that make some results invalid. The first finding of each result is the one
 // that names it. The results may be from a saved run of any release. run may be nil if the times do not matter.
 func Reported(run *Run, results ...Result) (all []Finding) {
-	return check.Reported(run, results...)
+	return check.Reported(run, internalResults(results)...)
 }
 
 // The values of [Excuse].Rule on which other packages act.

@@ -17,7 +17,9 @@ type BrokenAssumption = check.BrokenAssumption
 type Breach = BrokenAssumption
 
 // Conflicts returns the conflicts between operations that some results have.
-func Conflicts(results ...Result) (all []Violation) { return check.Conflicts(results...) }
+func Conflicts(results ...Result) (all []Violation) {
+	return check.Conflicts(internalResults(results)...)
+}
 
 // CommonName returns the common name of one of Adya's phenomena, such as "a write skew", or "" if it has none.
 func CommonName(phenomenon string) string { return check.CommonName(phenomenon) }
@@ -27,9 +29,6 @@ type LinearizabilityEvidence = check.LinearizabilityEvidence
 
 // Undecided is a key whose history could not be decided.
 type Undecided = check.Undecided
-
-// Violation is a key whose history is not linearizable, or another conflict between operations.
-type Violation = check.Violation
 
 // Anomaly is what the proof of a [Violation] shows.
 type Anomaly = check.Anomaly
@@ -67,9 +66,6 @@ const (
 	// LockOverlap means that two processes held a lock at the same time.
 	LockOverlap = check.LockOverlap
 )
-
-// Precedence is a reason why one operation must have taken effect before another.
-type Precedence = check.Precedence
 
 // PrecedenceKind is the reason of a [Precedence]. The names of dependencies are Adya's.
 type PrecedenceKind = check.PrecedenceKind
@@ -137,13 +133,6 @@ type FindingsEvidence = check.FindingsEvidence
 // Delays are quantiles of a duration.
 type Delays = check.Delays
 
-// Findings builds the result of a workload's checker.
-type Findings = check.Findings
-
-// NewFindings begins a check of a run. tested names the count of checked elements: if it stays 0, the result is
-// unknown.
-func NewFindings(run *Run, tested string) *Findings { return check.NewFindings(run, tested) }
-
 // On returns the node of an operation as " on n1", or "" if the history does not name the nodes.
 func On(op histories.Operation) string { return check.On(op) }
 
@@ -162,14 +151,9 @@ func Losses(events []histories.Event) []Loss { return check.Losses(events) }
 type Measurements = check.Measurements
 
 // MeasurementsOf returns the measurements in the results of one run. If two results have the same, the first counts.
-func MeasurementsOf(results ...Result) (m Measurements) { return check.MeasurementsOf(results...) }
-
-// Evidence is what a checker found, as data. A checker of your own can return a [Table], or a type of its own: see
-// [RegisterEvidence], and RegisterSection of package reports.
-type Evidence = check.Evidence
-
-// Table is evidence for people: a text, rows, or both. The report shows it as it is.
-type Table = check.Table
+func MeasurementsOf(results ...Result) (m Measurements) {
+	return check.MeasurementsOf(internalResults(results)...)
+}
 
 // RegisterEvidence lets the reports of recorded runs show a type of evidence. It panics where the key is taken.
 func RegisterEvidence[T any, E interface {
@@ -180,7 +164,7 @@ func RegisterEvidence[T any, E interface {
 }
 
 // Find returns the first evidence of a type, such as *[Statistics], or nil if the results have none.
-func Find[E Evidence](results ...Result) E { return check.Find[E](results...) }
+func Find[E Evidence](results ...Result) E { return check.Find[E](internalResults(results)...) }
 
 // Situation has the faults and leaders at the time of a violation.
 type Situation = check.Situation

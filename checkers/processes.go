@@ -9,7 +9,13 @@ import (
 // Assertions checks the assertions that a system reports with an SDK of Antithesis. An assertion of the types Always,
 // AlwaysOrUnreachable and Unreachable must hold in every run. One that a run did not reach is listed, but no violation:
 // another run may reach it.
-type Assertions = processes.Assertions
+type Assertions processes.Assertions
+
+func (c *Assertions) Name() string { return (*processes.Assertions)(c).Name() }
+
+func (c *Assertions) Check(ctx context.Context, run *Run) Result {
+	return Result((*processes.Assertions)(c).Check(ctx, run))
+}
 
 // Assertion is an assertion in the source of a system, with its evaluations on all nodes.
 type Assertion = processes.Assertion
@@ -37,7 +43,13 @@ func CauseIn(ctx context.Context, path string) (string, error) {
 
 // Exits checks that no node's process exits without an excuse, such as the error of a failing disk. The harness records
 // an exit as an observer's event with a [histories.Exit].
-type Exits = processes.Exits
+type Exits processes.Exits
+
+func (c *Exits) Name() string { return (*processes.Exits)(c).Name() }
+
+func (c *Exits) Check(ctx context.Context, run *Run) Result {
+	return Result((*processes.Exits)(c).Check(ctx, run))
+}
 
 // LinePattern selects lines of a log by regular expressions.
 type LinePattern = processes.LinePattern
@@ -48,4 +60,13 @@ type LinePattern = processes.LinePattern
 //
 // For a process that exits before the cluster is ready, the last lines decide: a failed assertion is a violation, an
 // error about a flag, a file or an address is not.
-type Logs = processes.Logs
+type Logs processes.Logs
+
+func (c *Logs) Name() string { return (*processes.Logs)(c).Name() }
+
+func (c *Logs) Check(ctx context.Context, run *Run) Result {
+	return Result((*processes.Logs)(c).Check(ctx, run))
+}
+
+// Patterns returns the lines that the checker looks for, so that they can be kept when a log is cut.
+func (c *Logs) Patterns() []LinePattern { return (*processes.Logs)(c).Patterns() }

@@ -1,8 +1,12 @@
 package checkers
 
 import (
+	"context"
+
+	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/service"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Liveness checks that the cluster recovers after everything is healed: each node must complete some operation with ok
@@ -15,15 +19,45 @@ import (
 //
 // A fault whose healing only the system has stalled counts as healed. The nodes on which a part of such a fault is left
 // are not judged, and must be a minority.
-type Liveness = service.Liveness
+type Liveness service.Liveness
+
+func (c *Liveness) Name() string { return (*service.Liveness)(c).Name() }
+
+func (c *Liveness) Check(ctx context.Context, run *Run) Result {
+	return Result((*service.Liveness)(c).Check(ctx, run))
+}
+
+func (c *Liveness) Timed() bool { return (*service.Liveness)(c).Timed() }
 
 // Probes returns the checkers for the [histories.Probed] events of a history, such as "writes-after-healing",
 // "membership" and "progress", each only if it has any. If the history has a demand that this build does not know, a
 // further checker names it, and is unknown.
-func Probes(events []histories.Event) []Checker { return service.Probes(events) }
+func Probes(events []histories.Event) []Checker {
+	return lists.Map(service.Probes(events), fromInternal)
+}
 
 // EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
-func EmergencyProbes(events []histories.Event) []Checker { return service.EmergencyProbes(events) }
+func EmergencyProbes(events []histories.Event) []Checker {
+	return lists.Map(service.EmergencyProbes(events), fromInternal)
+}
+
+// probe is a checker of package service whose type is not exported.
+type probe struct{ check.Checker }
+
+func (p probe) Check(ctx context.Context, run *Run) Result { return Result(p.Checker.Check(ctx, run)) }
+
+// timedProbe is a probe that has the optional method Timed.
+type timedProbe struct {
+	probe
+	timed
+}
+
+func fromInternal(c check.Checker) Checker {
+	if t, isTimed := c.(timed); isTimed {
+		return timedProbe{probe{c}, t}
+	}
+	return probe{c}
+}
 
 // QuorumServes checks that the cluster serves while faults last: wherever they leave a connected quorum of running
 // nodes, an operation must succeed within Bound. Bound begins anew with each fault that may cost another election.
@@ -31,4 +65,12 @@ func EmergencyProbes(events []histories.Event) []Checker { return service.Emerge
 // The result is invalid only for operations that were sent after Bound, when none had succeeded since its beginning,
 // and all nodes had been asked. A success on any node counts, since a client may have tried several. Once an update has
 // succeeded, the same is demanded of the updates alone, because a cluster that commits nothing can still answer reads.
-type QuorumServes = service.QuorumServes
+type QuorumServes service.QuorumServes
+
+func (c *QuorumServes) Name() string { return (*service.QuorumServes)(c).Name() }
+
+func (c *QuorumServes) Check(ctx context.Context, run *Run) Result {
+	return Result((*service.QuorumServes)(c).Check(ctx, run))
+}
+
+func (c *QuorumServes) Timed() bool { return (*service.QuorumServes)(c).Timed() }

@@ -1,6 +1,7 @@
 package checkers
 
 import (
+	"context"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers/internal/checktest"
@@ -13,5 +14,20 @@ func TestAResultSaysWhetherItsCheckerDependsOnTime(t *testing.T) {
 		if want := result.Checker != new(Exits).Name(); result.Timed != want {
 			t.Errorf("%s: timed is %t", result.Checker, result.Timed)
 		}
+	}
+}
+
+type timedByResult struct{}
+
+func (timedByResult) Name() string { return "timed-by-result" }
+
+func (timedByResult) Check(context.Context, *Run) Result {
+	return Result{Verdict: Invalid, Timed: true}
+}
+
+func TestACheckerWithoutTheMethodTimedCanSetTheField(t *testing.T) {
+	result := JudgeAll(t.Context(), &Run{}, []Checker{timedByResult{}})[0]
+	if !result.Timed || result.Findings()[0].Class != ClassLiveness {
+		t.Errorf("timed is %t, and the findings are %+v", result.Timed, result.Findings())
 	}
 }

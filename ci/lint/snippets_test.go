@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"go/ast"
 	"go/doc/comment"
 	"go/parser"
 	"go/scanner"
@@ -25,6 +26,9 @@ func TestGoCodeInTextsCompiles(t *testing.T) {
 	}
 	var compiled strings.Builder
 	for name, file := range goFiles(t, true) {
+		if ast.IsGenerated(file) {
+			continue // The code in its comments is copied from files that are compiled.
+		}
 		for _, group := range file.Comments {
 			for i, text := range goCode(group.Text()) {
 				code[fmt.Sprintf("%s, comment %.40q, block %d", name, group.Text(), i+1)] = text

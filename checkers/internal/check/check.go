@@ -2,7 +2,7 @@
 // and the [Evidence] in that result.
 //
 // It decides nothing. A checker reports what it has found, and only package excuses may weaken that. Package checkers
-// gives its types their released names, so their exported fields and methods are public too.
+// has aliases for most of its types, so their exported fields and methods are public too.
 package check
 
 import (
@@ -93,16 +93,11 @@ type Run struct {
 	RefutedByTraces []string
 }
 
-// Limits bound the resources of a checker, and name the directory of its pictures.
+// Limits bound the resources of a checker. Package checkers documents the fields, as it does for [Result].
 type Limits struct {
-	// Timeout limits the time of a check, unless it is 0.
-	Timeout time.Duration
-	// Memory limits the resident bytes of the whole process, unless it is 0.
-	Memory uint64
-	// Dir is the run directory. If it is empty, no pictures are written.
-	Dir string
-	// RequireComplete makes a result unknown that would be valid but incomplete: see [Result.Incomplete]. It
-	// also gives Porcupine all registers of a large history instead of a sample.
+	Timeout         time.Duration
+	Memory          uint64
+	Dir             string
 	RequireComplete bool
 }
 
@@ -126,65 +121,24 @@ type Checker interface {
 	Check(ctx context.Context, run *Run) Result
 }
 
-// FileChecker is a checker for histories that do not fit in memory.
-type FileChecker interface {
-	// CheckFile judges the history in a file instead of the run's history. The error is the reason why the file could not
-	// be read completely.
-	CheckFile(ctx context.Context, run *Run, path string) (Result, error)
-}
-
-// Order is a linearization of a key's history: its operations in an order that respects real time and explains all
-// results.
-type Order struct {
-	Key string `json:"key"`
-	// Verdict is valid if the order exists and was verified.
-	Verdict Verdict `json:"verdict"`
-	// Method names the method by which the key was decided.
-	Method string `json:"method,omitempty"`
-	// Invoked has the indices of the operations' invoke events, in order.
-	Invoked []int `json:"invoked,omitempty"`
-}
-
-// Orderer is a checker that can prove the verdict valid.
-type Orderer interface {
-	// Orders calls yield with an order of each key. Its error is a defect of the checker, or the error of yield.
-	Orders(ctx context.Context, run *Run, yield func(Order) error) error
-}
-
-// Result is what one checker found. Its JSON has the evidence, too, under the key that the evidence names.
+// Result is what one checker found. Package checkers documents the fields in its own Result, which it converts to this
+// one, so the compiler keeps the two the same.
 type Result struct {
-	Checker string  `json:"checker"`
-	Verdict Verdict `json:"verdict"`
-	// Summary is one sentence that begins with the answer.
-	Summary string        `json:"summary"`
-	Took    time.Duration `json:"took"`
-	// Title names a violation in a few words, without text of the system: "Diverged replica on n2". The built-in types of
-	// evidence name their findings, so only a checker with a [Table] or a type of its own needs to set it.
-	Title string `json:"title,omitempty"`
-	// Group is the Raft group that the summary and the evidence are about, if the system has several.
-	Group string `json:"group,omitempty"`
-	// Skip is set if the checker had no input, so that its verdict valid says nothing: see [Result.Skipped].
-	Skip bool `json:"skipped,omitempty"`
-	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.
-	Needs Need `json:"needs,omitempty"`
-	// Advice words Needs for a user without a system file, if the usual words do not suit one. See [Result.Needed].
-	Advice string `json:"advice,omitempty"`
-	// Incomplete is set if the checker found none of the anomalies that it knows, but has not proven the promised model.
-	// That is as much as Elle's cycle search shows.
-	Incomplete bool `json:"incomplete,omitempty"`
-	// Beyond names the faults that excuse the violation, because they break an assumption of Raft.
-	// If it is not empty, the run is unknown instead of invalid.
-	Beyond string `json:"beyond,omitempty"`
-	// Defect describes a bug of the checker itself: it has panicked, or an independent method accepts operations
-	// that it rejected. The verdict is unknown then, and the run counts as a failure of the harness.
-	Defect string `json:"defect,omitempty"`
-	// Timed is set if the checker demands that something happens in time, so that an overloaded machine can cause its
-	// violation. A checker says so with a method Timed() bool. It is not set if a wrong answer or a crash counts.
-	Timed bool `json:"timed,omitempty"`
-	// Found is a pointer so that results can be compared. Use [Result.Findings] and [Result.WithFindings].
-	Found *[]Finding `json:"typedFindings,omitempty"`
-	// Evidence may be nil.
-	Evidence Evidence `json:"-"`
+	Checker    string        `json:"checker"`
+	Verdict    Verdict       `json:"verdict"`
+	Summary    string        `json:"summary"`
+	Took       time.Duration `json:"took"`
+	Title      string        `json:"title,omitempty"`
+	Group      string        `json:"group,omitempty"`
+	Skip       bool          `json:"skipped,omitempty"`
+	Needs      Need          `json:"needs,omitempty"`
+	Advice     string        `json:"advice,omitempty"`
+	Incomplete bool          `json:"incomplete,omitempty"`
+	Beyond     string        `json:"beyond,omitempty"`
+	Defect     string        `json:"defect,omitempty"`
+	Timed      bool          `json:"timed,omitempty"`
+	Found      *[]Finding    `json:"typedFindings,omitempty"`
+	Evidence   Evidence      `json:"-"`
 }
 
 // EffectiveVerdict returns the verdict that the result contributes to the run. That is its own verdict, except that a
@@ -195,11 +149,6 @@ func (r Result) EffectiveVerdict() Verdict {
 	}
 	return r.Verdict
 }
-
-// Decides returns the verdict that the result contributes to the run.
-//
-// Deprecated: use [Result.EffectiveVerdict].
-func (r Result) Decides() Verdict { return r.EffectiveVerdict() }
 
 // AndMore returns the end of a summary that describes only the first finding, or nothing if there are no others.
 func AndMore(others int, noun string) string {

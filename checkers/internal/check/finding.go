@@ -24,7 +24,7 @@ const (
 )
 
 // Finding is one violation. A checker reports it with [Result.WithFindings], and leaves the question whether a fault
-// explains it to excuses.ApplyExcuses.
+// explains it to [ApplyExcuses].
 type Finding struct {
 	Class Class `json:"class" mask:"-"`
 	// Nodes has the nodes at which it was seen. It is empty for a finding about the whole cluster.
@@ -37,7 +37,7 @@ type Finding struct {
 	// Text describes the finding in one sentence.
 	Text string `json:"text"`
 	// Title names the finding in a few words, and Kind is what an entry of known calls it. If a checker leaves them empty,
-	// judging.JudgeAll takes them from its evidence, or else from the title of its result and from its name.
+	// [JudgeAll] takes them from its evidence, or else from the title of its result and from its name.
 	Title string `json:"title,omitempty"`
 	Kind  string `json:"kind,omitempty" mask:"-"`
 	// LookAt continues the words "look at" with the part of an implementation that must be wrong, and Layers names up to
@@ -99,9 +99,7 @@ func (r Result) Findings() []Finding {
 	return *r.Found
 }
 
-// WithFindings returns the result with these findings instead of its own. The verdict that a checker returns with them
-// must be invalid. If an invalid result has none, excuses.ApplyExcuses takes them from evidence of a built-in type.
-// Otherwise the result is one finding without a time, which is of liveness if the result is Timed, and else of safety.
+// WithFindings returns the result with these findings instead of its own.
 func (r Result) WithFindings(findings ...Finding) Result {
 	r.Found = nil
 	if len(findings) > 0 {

@@ -114,7 +114,7 @@ func TestAFileIsJudgedLikeItsHistory(t *testing.T) {
 		path := written.File(t, run.History)
 		for _, c := range []check.Checker{&Sessions{}, &Revisions{}} {
 			want := c.Check(t.Context(), run)
-			got, err := c.(check.FileChecker).CheckFile(t.Context(), &check.Run{}, path)
+			got, err := c.(fileChecker).CheckFile(t.Context(), &check.Run{}, path)
 			if diff := cmp.Diff(want, got, cmp.Comparer(histories.Value.Equal)); err != nil || diff != "" {
 				t.Fatalf("seed %d: %s: %v: (-history +file)\n%s", seed, c.Name(), err, diff)
 			}
@@ -129,4 +129,8 @@ func TestAFileIsJudgedLikeItsHistory(t *testing.T) {
 	if verdicts[check.Valid] < 20 || verdicts[check.Invalid] < 20 {
 		t.Errorf("%v: the mix proves little", verdicts)
 	}
+}
+
+type fileChecker interface {
+	CheckFile(ctx context.Context, run *check.Run, path string) (check.Result, error)
 }

@@ -1,10 +1,11 @@
-package check
+package checkers
 
 import (
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -41,7 +42,7 @@ func AlarmOf(run *Run, r *Result) (alarm Alarm, raised bool) {
 	case *InvariantsEvidence:
 		if v := e.Report.Violations[0]; len(v.Events) > 0 {
 			first := v.Events[0]
-			at = min(now, ClocksOf(run).Moment(first.Owner, time.Unix(0, first.Time), run.Started))
+			at = min(now, check.ClocksOf(run).Moment(first.Owner, time.Unix(0, first.Time), run.Started))
 		}
 	}
 	why, _, _ := strings.Cut(r.Summary, "\n") // The last lines of a process's log are left out.
