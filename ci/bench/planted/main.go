@@ -8,7 +8,9 @@
 //
 // A file of bugs maps each name to a system and an edit, which replaces the first occurrence of a text. The ten bugs of
 // each library were split between development.yaml and set-aside.yaml by a seeded shuffle. rare.yaml has further bugs,
-// which are harder to find.
+// which are harder to find. Another 24 bugs come from public reports about many implementations of Raft, and were
+// chosen without running a search. A seeded shuffle split them between public.yaml, which may be studied, and
+// public-set-aside.yaml, which is only for measuring.
 //
 // With -bisect it instead hides each bug among 15 harmless commits, searches the last commit with one seed after the
 // other until it finds the bug, and lets checker bisect find the commit:

@@ -14,7 +14,8 @@ import (
 
 func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
 	testenv.Nightly(t)
-	for _, file := range []string{"development.yaml", "set-aside.yaml", "rare.yaml"} {
+	files := []string{"development.yaml", "set-aside.yaml", "rare.yaml", "public.yaml", "public-set-aside.yaml"}
+	for _, file := range files {
 		bugs, err := readBugs(file)
 		if err != nil || len(bugs) == 0 {
 			t.Fatalf("%s has no bugs: %v", file, err)
