@@ -96,18 +96,19 @@ func (rollingRestart) Inject(ctx context.Context, i *Injector, p Planned) (Proof
 func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	restarts := 0
 	result := func() []string { return []string{fmt.Sprintf("%d restarts, one after the other", restarts)} }
-	for next := 0; ; next = (next + 1) % len(p.Nodes) {
-		node := p.Nodes[next]
+	for turn := 0; ; turn++ {
+		node := p.Nodes[turn%len(p.Nodes)]
 		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+p.Params.Duration("down")+i.readyLimit)
 		var err error
-		if restarts > 0 {
+		if turn > 0 {
 			_, err = i.processes.EndTogether(uncut, node, p.ID, p.Params["signal"])
 		}
 		if err == nil && control.Sleep(ctx, p.Params.Duration("down")) {
 			err = i.processes.Restart(uncut, node, p.ID)
 			if err == nil && i.processes.DownBy(node) == 0 {
 				restarts++
-				err = i.processes.AwaitServing(uncut, node)
+				// This waits until the node serves, or another step such as a crash loop ends it.
+				_, err = i.processes.Restore(uncut, node, p.ID)
 			}
 		}
 		cancel()

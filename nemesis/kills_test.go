@@ -3,10 +3,12 @@
 package nemesis
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -92,6 +94,43 @@ func TestARollingRestartTakesOneNodeAtATime(t *testing.T) {
 	for node, before := range pids {
 		if f.pid(node) == before {
 			t.Errorf("%s was never restarted", node)
+		}
+	}
+}
+
+func TestARollingRestartGoesOnOnlyIfAnotherStepHasEndedTheStartingNode(t *testing.T) {
+	testenv.Slow(t)
+	for _, isByStep := range []bool{true, false} {
+		f := newFixture(t, 2)
+		var serves atomic.Bool
+		f.ready = func(ctx context.Context, node string) error {
+			if node == "n1" && !serves.Load() {
+				<-ctx.Done()
+			}
+			return f.serves(ctx, node)
+		}
+		steps := []Step{{Fault: "rolling-restart", Target: "n1,n2", Params: map[string]string{"down": "20ms"}}}
+		if isByStep {
+			steps = append(steps, Step{Fault: "kill", Target: "n1"})
+		}
+		run := f.runManually(t, steps...)
+		run.begin(1)
+		f.awaitLives("n1", 1)
+		if isByStep {
+			run.begin(2)
+			f.awaitLives("n2", 2)
+		} else {
+			if _, err := f.controller.Signal(t.Context(), "n1", "db", "kill"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		serves.Store(true)
+		run.end(1)
+		if isByStep {
+			run.end(2)
+			expectPhases(t, f.recorded, 1, injectedAndHealed...)
+		} else if missed := f.recorded.phase(t, 1, histories.Missed); !strings.Contains(missed.Error, "has ended") {
+			t.Errorf("got %+v", missed)
 		}
 	}
 }

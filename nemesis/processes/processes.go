@@ -191,6 +191,11 @@ func (p *Processes) ProveRunning(ctx context.Context, node string) error {
 func (p *Processes) End(ctx context.Context, node string, step int, signal string) (string, error) {
 	l := p.Lock(node)
 	defer l.Unlock()
+	return p.end(ctx, l, step, signal)
+}
+
+func (p *Processes) end(ctx context.Context, l *Locked, step int, signal string) (string, error) {
+	node := l.node
 	if l.downBy != 0 {
 		return "", fmt.Errorf("%s is down already: step %d killed it", node, l.downBy)
 	}
@@ -209,15 +214,15 @@ func (p *Processes) End(ctx context.Context, node string, step int, signal strin
 func (p *Processes) EndTogether(ctx context.Context, node string, step int, signal string) (string, error) {
 	removed := p.config.Removed(node)
 	l := p.Lock(node)
+	defer l.Unlock() // otherwise two steps could both find that the process runs
 	by := l.downBy
-	if by != 0 && by != step && !removed {
+	if by == 0 || by == step {
+		return p.end(ctx, l, step, signal)
+	}
+	if !removed {
 		l.alsoDown[step] = true
 	}
-	l.Unlock()
-	if by != 0 && by != step {
-		return fmt.Sprintf("%s: is down already, by step %d", node, by), nil
-	}
-	return p.End(ctx, node, step, signal)
+	return fmt.Sprintf("%s: is down already, by step %d", node, by), nil
 }
 
 // TakeOver ends a node's process for a step, or takes it over from the steps that have: then only this step restarts
