@@ -22,12 +22,12 @@ func (*slowDirectory) Mkdir(context.Context, string, uint32, *fuse.EntryOut) (*f
 }
 
 // useSlowFileSystem lets two processes wait for a directory, one for its server and one for the lock that the first
-// holds. A third one is killed while it waits.
+// holds. A third one is killed while it waits. In the end two threads wait for one page.
 func useSlowFileSystem() {
 	if err := os.Mkdir("slow", 0o755); err != nil {
 		panic(err)
 	}
-	options := &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true}}
+	options := &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true, SyncRead: true}}
 	if _, err := fs.Mount("slow", new(slowDirectory), options); err != nil {
 		panic(err)
 	}
@@ -35,9 +35,23 @@ func useSlowFileSystem() {
 		(mkdir slow/a; date +a%S) &
 		sleep 1; (mkdir slow/b; date +b%S) &
 		sleep 1; date +free%S; wait
-		mkdir slow/c & sleep 1; kill -9 $!; date +killed%S; wait; date +ended%S`)
+		mkdir slow/c & sleep 1; kill -9 $!; date +killed%S; wait; date +ended%S
+		./calls mapped`)
 	out, err := shell.Output()
 	fmt.Print(string(out), err)
+}
+
+// slowFile holds each read for ten seconds.
+type slowFile struct{ fs.MemRegularFile }
+
+func (f *slowFile) Read(ctx context.Context, h fs.FileHandle, to []byte, at int64) (fuse.ReadResult, syscall.Errno) {
+	time.Sleep(10 * time.Second)
+	return f.MemRegularFile.Read(ctx, h, to, at)
+}
+
+func (d *slowDirectory) OnAdd(ctx context.Context) {
+	file := &slowFile{fs.MemRegularFile{Data: []byte("x"), Attr: fuse.Attr{Mode: 0o644}}}
+	d.AddChild("file", d.NewPersistentInode(ctx, file, fs.StableAttr{}), false)
 }
 
 func TestAHeldRequestOfFUSEStopsOnlyItsThread(t *testing.T) {
@@ -48,8 +62,9 @@ func TestAHeldRequestOfFUSEStopsOnlyItsThread(t *testing.T) {
 	_ = device.Close()
 	j := role(t, "fuse")
 	j.ServesFUSE = true
+	j.Mounts = scenario(t, "mapped").Mounts
 	first := run(t, j)
-	if want := "free02\na10\nb20\nkilled21\nended30\n<nil>"; first.Output != want {
+	if want := "free02\na10\nb20\nkilled21\nended30\nfree 2\nx 10\nx 10\n<nil>"; first.Output != want {
 		t.Errorf("got:\n%s\nwant:\n%s", first.Output, want)
 	}
 	if again := run(t, j); again != first {

@@ -4,18 +4,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
@@ -24,7 +29,10 @@ import (
 // roleVariable makes the test binary act as one of the programs in roles.
 const roleVariable = "LOCKSTEP_TEST_ROLE"
 
-var roles = map[string]func(){"http": raceForServer, "fuse": useSlowFileSystem, "caller": superviseTrue}
+var roles = map[string]func(){
+	"http": raceForServer, "fuse": useSlowFileSystem, "caller": superviseTrue, "sockets": useSockets,
+	"forbidden": superviseWithoutPtrace, "endless": superviseEndlessly,
+}
 
 // built has the programs that the tests compile.
 var built string
@@ -126,13 +134,15 @@ func TestTheSeedChoosesTheOrderOfThreadsAndTheRandomBytes(t *testing.T) {
 
 func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
 	for name, want := range map[string]string{
-		"hour":     "3600000 1800003600 1800003600\n",
-		"timeouts": "poll 0 0 100\nselect 1 94 150\ncondition 1 200\nbusy 500\n",
-		"signals":  "alarm -1 8 2000\ntimer 7 3000\npaused 1 8000\nresumed 3\nkilled 9\nkilled 15\nkilled 6\n",
-		"large":    "20971520 1\n20971520 1\n",
-		"locks":    "semaphore 100\nlock 300\n",
-		"exec":     "executed\n",
-		"clocks":   "child 100 1800086400\nparent 10\n",
+		"hour":      "3600000 1800003600 1800003600\n",
+		"timeouts":  "poll 0 0 100\nselect 1 94 150\ncondition 1 200\nbusy 500\n",
+		"signals":   "alarm -1 8 2000\ntimer 7 3000\npaused 1 8000\nresumed 3\nkilled 9\nkilled 15\nkilled 6\n",
+		"large":     "20971520 1\n20971520 1\n",
+		"locks":     "semaphore 100\nlock 300\n",
+		"exec":      "executed\n",
+		"aio":       "1 3 0\n0 3 2000\n",
+		"listeners": "100\nsocket:[10001]\n",
+		"clocks":    "child 100 1800086400\nparent 10\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			first := run(t, scenario(t, name))
@@ -223,14 +233,42 @@ func raceForServer() {
 	clients.Wait()
 }
 
+// useSockets sends many messages through a pair of sockets that do not block, and one through a pair that does.
+func useSockets() {
+	for kind, messages := range map[int]int{unix.SOCK_NONBLOCK: 5000, 0: 1} {
+		ends, _ := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|kind, 0)
+		send := func() { _, _ = unix.Write(ends[0], []byte("x")) }
+		for range messages {
+			if kind == 0 {
+				time.AfterFunc(time.Second, send)
+			} else {
+				send()
+			}
+			if n, err := unix.Read(ends[1], make([]byte, 2)); n != 1 {
+				panic(err)
+			}
+		}
+	}
+}
+
+func TestOnlyTheFirstProgramUsesNonBlockingSocketsWithoutStops(t *testing.T) {
+	j := role(t, "sockets")
+	own := run(t, j).Calls
+	j.Argv = []string{"/bin/sh", "-c", j.Argv[0] + "; exit $?"}
+	if other := run(t, j).Calls; own > 5000 || other < 10000 {
+		t.Errorf("as the first program it has stopped %d times, and as another one %d times", own, other)
+	}
+}
+
 func TestWhatCannotBeSupportedIsAFailureOfTheSupervisor(t *testing.T) {
 	for name, c := range map[string]struct {
 		level func(testing.TB)
 		want  string
 	}{
-		"uring": {func(testing.TB) {}, "calls calls io_uring_setup, which the supervisor does not support: configure it"},
-		"fifo":  {func(t testing.TB) { testenv.Nightly(t) }, "waits in the system call openat"},
-		"spin":  {func(t testing.TB) { testenv.Nightly(t) }, "without a system call"},
+		"uring":     {func(testing.TB) {}, "calls calls io_uring_setup, which the supervisor does not support: configure it"},
+		"aio-fsync": {func(testing.TB) {}, "calls calls io_submit for more than reads and writes"},
+		"fifo":      {func(t testing.TB) { testenv.Nightly(t) }, "waits in the system call openat"},
+		"spin":      {func(t testing.TB) { testenv.Nightly(t) }, "without a system call"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.level(t)
@@ -303,4 +341,63 @@ func TestAUserWithoutRootGetsANamespace(t *testing.T) {
 	if err != nil || string(out) != `"0\n" <nil>` {
 		t.Errorf("got %s, %v", out, err)
 	}
+}
+
+// superviseWithoutPtrace forbids ptrace for its own process, as the filter of a container does.
+func superviseWithoutPtrace() {
+	filter := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
+		{Code: unix.BPF_JMP | unix.BPF_JEQ, K: unix.SYS_PTRACE, Jf: 1},
+		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)},
+		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW},
+	}
+	runtime.LockOSThread()
+	_ = unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+	program := &unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
+	_, _, _ = unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, uintptr(unsafe.Pointer(program)))
+	superviseTrue()
+}
+
+func TestAForbiddenPtraceIsNamed(t *testing.T) {
+	run(t, jobOf("/bin/true"))
+	command := exec.Command("/proc/self/exe")
+	command.Env = []string{roleVariable + "=forbidden"}
+	out, err := command.CombinedOutput()
+	if want := ErrUnavailable.Error() + ": it needs ptrace"; err != nil || !strings.Contains(string(out), want) {
+		t.Errorf("got %s, %v", out, err)
+	}
+}
+
+// superviseEndlessly runs a process in a session of its own, which keeps a named pipe open for writing.
+func superviseEndlessly() {
+	j := jobOf("/bin/sh", "-c", `setsid sh -c 'echo; while :; do sleep 1; done' >"$0"`, os.Args[1])
+	_, _ = Run(context.Background(), j)
+}
+
+func TestNoProcessSurvivesAKilledCaller(t *testing.T) {
+	run(t, jobOf("/bin/true"))
+	path := filepath.Join(t.TempDir(), "pipe")
+	if err := unix.Mkfifo(path, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	caller := exec.Command("/proc/self/exe", path)
+	caller.Env = []string{roleVariable + "=endless"}
+	if err := caller.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = caller.Wait() }()
+	defer func() { _ = caller.Process.Kill() }()
+	testenv.Returns(t, "the end of the pipe", func() {
+		pipe, err := os.Open(path)
+		if err != nil {
+			t.Error(err)
+			return
+		}
+		defer func() { _ = pipe.Close() }()
+		if _, err := pipe.Read(make([]byte, 1)); err != nil {
+			t.Error(err)
+		}
+		_ = caller.Process.Kill()
+		_, _ = io.Copy(io.Discard, pipe)
+	})
 }

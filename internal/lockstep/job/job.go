@@ -21,7 +21,8 @@ type Job struct {
 	Files map[string][]byte
 	// Mounts has files and directories of this machine that appear in [Root], by their names there.
 	Mounts map[string]string
-	// ServesFUSE lets the programs serve file systems to each other, which makes every operation on a file slower.
+	// ServesFUSE lets the programs serve file systems to each other below [Root], which makes every operation on a file
+	// slower. A server must not allow asynchronous reads.
 	ServesFUSE bool
 	// Trace is a file that gets a line for each system call. The first line in which two traces differ shows what has
 	// entered a run from outside.

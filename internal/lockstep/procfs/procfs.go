@@ -3,7 +3,9 @@
 package procfs
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"path"
 	"slices"
@@ -22,6 +24,8 @@ type Machine struct {
 	// IsPaused reports whether a signal has stopped the process of a thread.
 	IsPaused func(thread int) bool
 	Random   *rand.Rand
+	// Inodes has the number that is shown for each real inode of a socket or a pipe. It grows as they are seen.
+	Inodes map[string]string
 }
 
 // fixed has the texts that never change, by the last element of their path.
@@ -42,9 +46,13 @@ var fixed = map[string]string{
 		"SwapTotal: 0 kB\nSwapFree: 0 kB\n", Memory>>10, Memory>>11),
 }
 
-// Text returns the text of a file below /proc, and reports false if the real one can be used. read returns the
-// beginning of the real text.
-func (m Machine) Text(name string, read func() string) (text string, isRewritten bool) {
+// Text returns the text of a file below /proc, and reports false if the real one can be used.
+func (m Machine) Text(name string, real io.Reader) (text string, isRewritten bool) {
+	read := func() string {
+		buffer := make([]byte, 32<<10)
+		n, _ := real.Read(buffer) // the file of a process that has ended is empty
+		return string(buffer[:n])
+	}
 	switch base := path.Base(name); {
 	case name == "/proc/stat":
 		const times = " 1 1 1 1 0 0 0 0 0 0\n"
@@ -63,7 +71,7 @@ func (m Machine) Text(name string, read func() string) (text string, isRewritten
 	case base == "status":
 		return m.status(read()), true
 	case base == "tcp" || base == "tcp6":
-		return listeners(read()), true
+		return m.listeners(real), true
 	default:
 		text, isRewritten = fixed[base]
 		return text, isRewritten
@@ -134,16 +142,41 @@ func withoutLines(text string, prefixes ...string) string {
 
 // listeners rewrites the table of proc_net_tcp(5). It keeps the listening sockets, by which an agent finds the servers
 // among the processes of a node, and sorts them, because the kernel's order is random.
-func listeners(text string) string {
+func (m Machine) listeners(real io.Reader) string {
 	const local, remote, state, user, inode, listening = 1, 2, 3, 7, 9, "0A"
-	heading, table, _ := strings.Cut(text, "\n")
-	var rows []string
-	for line := range strings.Lines(table) {
-		if f := strings.Fields(line); len(f) > inode+1 && f[state] == listening {
-			rows = append(rows, fmt.Sprintf("   0: %s %s 0A 00000000:00000000 00:00000000 00000000 %5s 0 %-10s 1\n",
-				f[local], f[remote], f[user], f[inode]))
+	lines := bufio.NewScanner(real) // one read returns only about 27 lines
+	lines.Scan()
+	table := []string{lines.Text()}
+	var rows [][]string
+	for lines.Scan() {
+		fields := strings.Fields(lines.Text())
+		if len(fields) <= inode || fields[state] != listening { // the connections come last
+			break
 		}
+		rows = append(rows, fields)
 	}
-	slices.Sort(rows)
-	return heading + "\n" + strings.Join(rows, "")
+	slices.SortFunc(rows, func(a, b []string) int { return strings.Compare(a[local], b[local]) })
+	for _, f := range rows {
+		table = append(table, fmt.Sprintf("   0: %s %s 0A 00000000:00000000 00:00000000 00000000 %5s 0 %s 1",
+			f[local], f[remote], f[user], m.inode(f[inode])))
+	}
+	return strings.Join(table, "\n") + "\n"
+}
+
+// Link rewrites the target of a link in /proc/PID/fd.
+func (m Machine) Link(target string) string {
+	kind, inode, _ := strings.Cut(strings.TrimSuffix(target, "]"), ":[")
+	if kind != "socket" && kind != "pipe" {
+		return target
+	}
+	return kind + ":[" + m.inode(inode) + "]"
+}
+
+// inode replaces a number that the kernel counts for the whole machine, so that even its length differs between runs.
+func (m Machine) inode(real string) string {
+	const first = 10000
+	if m.Inodes[real] == "" {
+		m.Inodes[real] = strconv.Itoa(first + len(m.Inodes))
+	}
+	return m.Inodes[real]
 }

@@ -35,8 +35,7 @@ func (s *supervisor) await(t *thread) (status unix.WaitStatus, hasStopped bool) 
 		if errno != 0 && errno != unix.EINTR {
 			s.giveUp(fmt.Errorf("wait for a thread of %s: %w", t.process.name, errno))
 		}
-		if s.job.ServesFUSE && s.isBlocked(t, &watch) {
-			t.state = blocked
+		if s.job.ServesFUSE && s.noticeBlock(t) {
 			return 0, false
 		}
 		s.checkProgress(t, &watch)
@@ -50,51 +49,14 @@ func (s *supervisor) await(t *thread) (status unix.WaitStatus, hasStopped bool) 
 	return 0, false
 }
 
-// watch has what was observed of a thread since it was resumed.
-type watch struct {
-	// sleepsIn is the function of the kernel in which it has slept since asleepSince.
-	sleepsIn    string
-	asleepSince time.Time
-
-	lastCheck time.Time
-	// firstUsage is its processor time at the first check, and lastUsage that at the last one.
-	firstUsage, lastUsage time.Duration
-	// idleChecks counts the checks in a row between which it has slept.
-	idleChecks int
-}
-
-// The real time for which a thread must have slept to count as blocked, if the place leaves doubt about the reason.
-const (
-	// shortPatience applies to an operation on a file, whose lock a blocked thread may hold.
-	shortPatience = 10 * time.Millisecond
-	// longPatience applies to a page or a lock for which a thread may also wait because of the real machine.
-	longPatience = 500 * time.Millisecond
-)
-
-// isBlocked reports whether a thread sleeps in the kernel until another traced thread does something.
-func (s *supervisor) isBlocked(t *thread, w *watch) bool {
+// noticeBlock reports whether a thread that was resumed is blocked now, and records that.
+func (s *supervisor) noticeBlock(t *thread) bool {
 	function := string(t.File("wchan"))
-	if function != w.sleepsIn {
-		w.sleepsIn = function
-		w.asleepSince = time.Now()
+	if t.state == blocked && t.blockedIn == function {
+		return true
 	}
-	has := func(parts ...string) bool {
-		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(function, part) })
-	}
-	asleep := time.Since(w.asleepSince)
-	isUnchanged := t.state == blocked && t.blockedIn == function
-	var isCertain bool
-	switch {
-	case function == "" || function == "0" || has("ptrace", "fuse_dev", "exit"): // it runs, or is about to be reported
-	case has("request_wait_answer", "fuse_", "seccomp_"):
-		isCertain = true
-	case t.process.fuseDevice != 0: // a server waits for no page and no lock of its own files
-	case has("folio_wait", "wait_on_page", "lock_page", "folio_lock"):
-		isCertain = isUnchanged || s.hasUnreadRequest() || asleep > longPatience
-	case slices.ContainsFunc(s.threads, func(other *thread) bool { return other != t && other.state == blocked }):
-		isCertain = isUnchanged || t.usesFile && asleep > shortPatience || has("rwsem", "lock") && asleep > longPatience
-	}
-	if !isCertain {
+	place := placeOf(function)
+	if !s.sleepOf(t, place).isBlock() {
 		return false
 	}
 	if t.state != blocked {
@@ -103,8 +65,84 @@ func (s *supervisor) isBlocked(t *thread, w *watch) bool {
 			fmt.Fprintf(s.trace, "%d/%d blocks in %s\n", t.process.innerID, t.innerID, function)
 		}
 	}
+	if place != forAnswer && !t.usesFUSE && !t.process.isDying {
+		// It shares its page or lock with another thread, and has no end of a call at which it would stop.
+		t.owesStop = unix.Tgkill(t.process.pid, t.ID, unix.SIGSTOP) == nil
+	}
+	t.state = blocked
 	t.blockedIn = function
 	return true
+}
+
+// place says what a thread waits for in the kernel.
+type place int
+
+const (
+	forMachine place = iota // it runs, or waits for something that needs no traced thread
+	forAnswer               // of a server
+	forPage                 // of a file
+	forLock                 // or for anything else
+)
+
+// placeOf classifies the function of the kernel in which a thread sleeps.
+func placeOf(function string) place {
+	has := func(parts ...string) bool {
+		return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(function, part) })
+	}
+	switch {
+	case function == "" || function == "0" || has("ptrace", "fuse_dev", "exit"):
+		return forMachine
+	case has("request_wait_answer", "fuse_", "seccomp_"):
+		return forAnswer
+	case has("folio_wait", "wait_on_page", "lock_page", "folio_lock"):
+		return forPage
+	case has("rcu", "expand_f", "reclaim", "flush_work", "migration", "compact", "percpu", "pcpu"):
+		return forMachine
+	}
+	return forLock
+}
+
+// kernelSleep has the facts that tell why a thread sleeps in the kernel. None of them is a real time, so the load of
+// the machine changes only how long the supervisor waits for a thread that is not blocked.
+type kernelSleep struct {
+	place              place
+	usesFUSE, mapsFUSE bool
+	// The other blocked threads: of any process, of the same process, and those of them that are in no call on a file.
+	others, siblings, siblingsInMemory int
+	hasUnreadRequest                   bool
+}
+
+func (s *supervisor) sleepOf(t *thread, where place) kernelSleep {
+	sleep := kernelSleep{place: where, usesFUSE: t.usesFUSE, mapsFUSE: t.process.mapsFUSE}
+	sleep.hasUnreadRequest = where == forPage && sleep.mapsFUSE && s.hasUnreadRequest()
+	for _, other := range s.threads {
+		if other == t || other.state != blocked {
+			continue
+		}
+		sleep.others++
+		if other.process == t.process {
+			sleep.siblings++
+			if !other.usesFUSE {
+				sleep.siblingsInMemory++
+			}
+		}
+	}
+	return sleep
+}
+
+// isBlock reports whether the sleep lasts until another traced thread does something.
+func (k kernelSleep) isBlock() bool {
+	switch {
+	case k.place == forMachine || k.place == forAnswer:
+		return k.place == forAnswer
+	case k.usesFUSE: // only a server completes a page of such a file, and only a traced thread can hold its locks
+		return k.place == forPage || k.others > 0
+	case !k.mapsFUSE:
+		return false
+	case k.place == forPage: // it has asked for the page, or another thread of its process has
+		return k.hasUnreadRequest || k.siblings > 0
+	}
+	return k.siblingsInMemory > 0 // which hold the lock of the memory map
 }
 
 // hasUnreadRequest reports whether a FUSE server has a request that it has not read yet.
@@ -189,70 +227,4 @@ func (s *supervisor) useNotification(t *thread) bool {
 	}
 	s.hurryMonitor(t.process)
 	return s.waitOrAnswer(t, noDeadline, 0)
-}
-
-// The limits for a thread that does not stop. Neither depends on the load of the machine.
-const (
-	checkInterval = 100 * time.Millisecond
-	// maxComputation is processor time.
-	maxComputation = 10 * time.Second
-	// maxSleepChecks applies to a sleep that a signal could end, and maxDiskChecks to any other, as for a real disk.
-	maxSleepChecks = 25
-	maxDiskChecks  = 600
-)
-
-// checkProgress ends the run if a thread spins, or sleeps in a call that the supervisor does not know. To interrupt it
-// instead would make the run depend on real time.
-func (s *supervisor) checkProgress(t *thread, w *watch) {
-	now := time.Now()
-	if w.lastCheck.IsZero() {
-		w.lastCheck = now
-	}
-	if now.Sub(w.lastCheck) < checkInterval {
-		return
-	}
-	w.lastCheck = now
-	usage := t.process.processorTime()
-	if w.firstUsage == 0 {
-		w.firstUsage = usage
-	}
-	state := t.File("status").Text("State")
-	w.idleChecks++
-	if usage != w.lastUsage || strings.HasPrefix(state, "R") {
-		w.idleChecks = 0
-	}
-	w.lastUsage = usage
-	switch {
-	case usage-w.firstUsage > maxComputation:
-		s.giveUp(fmt.Errorf("a thread of %s has computed for %s without a system call. The supervisor runs one thread at "+
-			"a time, so a loop that waits for another thread never ends: let it call sched_yield or sleep, or test the "+
-			"program with real processes", t.process.name, maxComputation))
-	case w.idleChecks > maxDiskChecks || w.idleChecks > maxSleepChecks && strings.HasPrefix(state, "S"):
-		number, _, _ := strings.Cut(string(t.File("syscall")), " ")
-		s.giveUp(fmt.Errorf("a thread of %s waits in the system call %s (in the kernel's function %s), which the "+
-			"supervisor does not support: avoid that call, or test the program with real processes", t.process.name,
-			callName(number), t.File("wchan")))
-	}
-}
-
-// processorTime returns the real processor time of a process. Only one of its threads can add to it at a time.
-func (p *process) processorTime() time.Duration {
-	const scheduledTime = 2 // CPUCLOCK_SCHED, see clock_getcpuclockid(3)
-	var usage unix.Timespec
-	_ = unix.ClockGettime(int32(^p.pid<<3|scheduledTime), &usage) // a process that has ended uses none
-	return time.Duration(usage.Nano())
-}
-
-// callName returns the name of a call that can block and has no handler, or else its number.
-func callName(number string) string {
-	for call, name := range map[int]string{
-		unix.SYS_OPEN: "open", unix.SYS_OPENAT: "openat", unix.SYS_SEMOP: "semop", unix.SYS_MSGRCV: "msgrcv",
-		unix.SYS_MSGSND: "msgsnd", unix.SYS_CONNECT: "connect", unix.SYS_CLOSE: "close", unix.SYS_IOCTL: "ioctl",
-		unix.SYS_RECVMMSG: "recvmmsg", unix.SYS_TEE: "tee", unix.SYS_VMSPLICE: "vmsplice", unix.SYS_SPLICE: "splice",
-	} {
-		if fmt.Sprint(call) == number {
-			return name
-		}
-	}
-	return "with the number " + number
 }

@@ -76,11 +76,7 @@ func (s *supervisor) readMachineFile(t *thread, name string, own int) bool {
 	p := t.process
 	position, _ := unix.Seek(own, 0, io.SeekCurrent) // a file that has none is read from its start
 	if position == 0 || p.lastRead.name != name {
-		text, isRewritten := s.machine().Text(name, func() string {
-			buffer := make([]byte, 32<<10)
-			n, _ := unix.Pread(own, buffer, 0) // the file of a process that has ended is empty
-			return string(buffer[:max(n, 0)])
-		})
+		text, isRewritten := s.machine().Text(name, &fileReader{fd: own})
 		if !isRewritten {
 			return false
 		}
@@ -93,12 +89,49 @@ func (s *supervisor) readMachineFile(t *thread, name string, own int) bool {
 	return t.answer(int64(len(text)))
 }
 
+// fileReader reads a file from its start, without changing the position of its descriptor.
+type fileReader struct {
+	fd     int
+	offset int64
+}
+
+func (r *fileReader) Read(buffer []byte) (int, error) {
+	n, err := unix.Pread(r.fd, buffer, r.offset)
+	if err != nil || n == 0 {
+		return 0, io.EOF
+	}
+	r.offset += int64(n)
+	return n, nil
+}
+
+// readLink handles readlink and readlinkat, whose results in /proc may have the number of an inode.
+func (s *supervisor) readLink(t *thread) bool {
+	directory, first := int32(unix.AT_FDCWD), 0
+	if t.Call() == unix.SYS_READLINKAT {
+		directory, first = int32(t.Arg(0)), 1
+	}
+	if name := t.loadPath(directory, t.Arg(first)); !strings.HasPrefix(name, "/proc/") {
+		return s.useFile(t, name)
+	}
+	if !s.finishCall(t) {
+		return false
+	}
+	target := make([]byte, max(t.Result(), 0))
+	t.Read(t.Arg(first+1), target)
+	if shown := s.machine().Link(string(target)); shown != string(target) {
+		t.Regs.Rax = min(uint64(len(shown)), t.Arg(first+2))
+		t.Write(t.Arg(first+1), []byte(shown)[:t.Regs.Rax])
+		t.StoreRegs()
+	}
+	return true
+}
+
 // machineFile is a rewritten file of /proc, which a process may read in several parts.
 type machineFile struct{ name, text string }
 
 func (s *supervisor) machine() procfs.Machine {
 	return procfs.Machine{
-		Booted: time.Unix(0, s.epoch), Uptime: time.Duration(s.now), Random: s.entropy,
+		Booted: time.Unix(0, s.epoch), Uptime: time.Duration(s.now), Random: s.entropy, Inodes: s.inodes,
 		IsPaused: func(id int) bool {
 			t := s.findThread(id)
 			return t != nil && t.process.isPaused

@@ -16,7 +16,7 @@ const maxDescriptors = 1 << 20
 // watch borrows a descriptor for a call that waits for several. It reports false if the call will return at once,
 // because the descriptor is not open, or is a file, which is always ready.
 func (s *supervisor) watch(t *thread, fd uint64, events int16) bool {
-	if s.job.ServesFUSE && s.mayBeOnFUSE(t.process.nameOf(fd)) {
+	if s.job.ServesFUSE && s.mustNotCopy(t.process.nameOf(fd)) {
 		return false
 	}
 	return t.borrow(fd, events) >= 0

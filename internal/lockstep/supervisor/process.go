@@ -192,6 +192,7 @@ func (s *supervisor) awaitEnd(t *thread) bool {
 			return true
 		}
 		t.state = exiting
+		t.usesFUSE = false
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -22,6 +21,8 @@ type program struct {
 	name string // for messages
 	file fileID
 	isGo bool
+	// mapsFUSE is true once the program has mapped a file that may be on FUSE.
+	mapsFUSE bool
 }
 
 type fileID struct {
@@ -84,7 +85,7 @@ func (s *supervisor) prepareProgram(t *thread) error {
 	const entryKey, randomKey, randomSize = 9, 25, 16 // see getauxval(3)
 	const mayExecute = 0o100000                       // SHM_EXEC
 	p := t.process
-	p.name = filepath.Base(t.Link("exe"))
+	p.program = program{name: filepath.Base(t.Link("exe"))}
 	t.LoadRegs()
 	if t.Regs.Cs != codeSegment64 {
 		return fmt.Errorf("%s is a 32-bit program, which the supervisor does not support: build it for amd64, or test "+
@@ -96,6 +97,10 @@ func (s *supervisor) prepareProgram(t *thread) error {
 	id, executable := s.examine(t.Path("exe"))
 	p.file = id
 	p.isGo = executable.IsGo
+	edits := executable.Edits
+	if p.file == s.root.file { // other programs keep their stops, at which the seed switches and delays their threads
+		edits = slices.Concat(edits, executable.SystemCallEdits)
+	}
 	// The stack has the number of arguments, the arguments, the environment and the auxiliary vector.
 	word := func(address uint64) uint64 { return tracee.Load[uint64](&t.Thread, address) }
 	at := t.Regs.Rsp + 8*(word(t.Regs.Rsp)+2)
@@ -109,7 +114,7 @@ func (s *supervisor) prepareProgram(t *thread) error {
 		case vdso.AuxiliaryKey:
 			tracee.Store(&t.Thread, at+8, uint64(vdso.Address))
 		case entryKey:
-			for _, edit := range executable.Edits {
+			for _, edit := range edits {
 				if err := t.Patch(value-executable.EntryOffset+edit.Offset, edit.Code); err != nil {
 					return fmt.Errorf("edit the code of %s in memory: %w", p.name, err)
 				}
@@ -133,17 +138,14 @@ func (s *supervisor) examine(path string) (fileID, patch.Program) {
 	stat := info.Sys().(*syscall.Stat_t)
 	id := fileID{stat.Dev, stat.Ino, stat.Size}
 	if _, isKnown := s.programs[id]; !isKnown {
-		s.programs[id] = patch.Read(file, vdso.CounterAddress)
+		s.programs[id] = patch.Read(file, patch.Targets{Counter: vdso.CounterAddress, SystemCall: vdso.SystemCallAddress})
 	}
 	return id, s.programs[id]
 }
 
-// mapCode edits the library of C++ when a process maps it.
-func (s *supervisor) mapCode(t *thread) bool {
+// mapLibrary edits the library of C++ when a process maps its code.
+func (s *supervisor) mapLibrary(t *thread) bool {
 	length, fd, offset := t.Arg(1), t.Arg(4), t.Arg(5)
-	if !strings.Contains(t.process.nameOf(fd), "/libstdc++") {
-		return true
-	}
 	_, library := s.examine(t.Path(fmt.Sprint("fd/", int32(fd))))
 	if !s.finishCall(t) {
 		return false

@@ -135,7 +135,8 @@ func (s *supervisor) setPaused(sender *thread, target int, receiver *thread, isP
 func (s *supervisor) receiveSignal(t *thread, signal unix.Signal) {
 	switch signal {
 	case unix.SIGSTOP:
-		t.process.isPaused = true
+		t.process.isPaused = t.process.isPaused || !t.owesStop
+		t.owesStop = false
 	case unix.SIGTSTP, unix.SIGTTIN, unix.SIGTTOU:
 		if t.File("status").Number("SigCgt", 16)&bitOf(signal) == 0 {
 			t.process.isPaused = true

@@ -63,6 +63,7 @@ type supervisor struct {
 	delays    delays
 	choices   int
 	network   network
+	inodes    map[string]string // see [procfs.Machine]
 
 	// These are reused by each choice.
 	runnable []*thread
@@ -79,8 +80,8 @@ func Run(j *job.Job, isInterrupted *atomic.Bool) job.Result {
 	runtime.LockOSThread() // a tracer is a thread
 	runtime.GOMAXPROCS(2)  // this thread keeps its processor while it waits
 	s := &supervisor{
-		job: j, programs: make(map[fileID]patch.Program), isInterrupted: isInterrupted,
-		now: bootTime, epoch: j.Start.UnixNano() - bootTime,
+		job: j, programs: make(map[fileID]patch.Program), inodes: make(map[string]string),
+		isInterrupted: isInterrupted, now: bootTime, epoch: j.Start.UnixNano() - bootTime,
 		order: rand.New(rand.NewPCG(j.Seed, 1)), entropy: rand.New(rand.NewPCG(j.Seed, 2)),
 	}
 	finish, err := s.start()
@@ -192,7 +193,11 @@ func (s *supervisor) run(t *thread) {
 	}
 	t.endCall()
 	readings := t.process.fillPage(s.segment.Page, s.now, s.epoch)
-	t.resume(unix.PTRACE_CONT)
+	if t.usesFUSE { // one answer of a server may wake several threads, which must not continue side by side
+		t.resume(unix.PTRACE_SYSCALL)
+	} else {
+		t.resume(unix.PTRACE_CONT)
+	}
 	status, hasStopped := s.await(t)
 	s.now += (readings - min(max(s.segment.Page.Readings, 0), readings)) * readingCost
 	s.segment.Page.Readings = 0 // a thread that the kernel wakes must not read the clocks of this process
@@ -214,6 +219,7 @@ func (s *supervisor) finishCall(t *thread) bool {
 		s.handleStop(t, status)
 		return false
 	}
+	t.usesFUSE = false
 	t.LoadRegs()
 	return true
 }
@@ -221,7 +227,7 @@ func (s *supervisor) finishCall(t *thread) bool {
 // handleStop handles what has stopped or ended a thread.
 func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	t.state = stopped
-	t.usesFile = false
+	t.usesFUSE = false
 	s.now += callCost
 	event := tracee.Event(status)
 	if event == unix.PTRACE_EVENT_SECCOMP {
@@ -242,7 +248,7 @@ func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	case event == unix.PTRACE_EVENT_EXIT:
 		t.state = exiting
 		s.bury(t.process)
-	case tracee.AtCallBorder(status): // the call had blocked in finishCall
+	case tracee.AtCallBorder(status): // the call has used FUSE
 	default:
 		s.receiveSignal(t, status.StopSignal())
 	}

@@ -31,8 +31,10 @@ type thread struct {
 	clearedAtExit uint64
 	// blockedIn is the function of the kernel in which a blocked thread sleeps.
 	blockedIn string
-	// usesFile is true if the thread has last stopped at an operation on a file that may be on FUSE.
-	usesFile bool
+	// usesFUSE is true during a call on a file that may be on FUSE.
+	usesFUSE bool
+	// owesStop is true if the supervisor has sent SIGSTOP to the blocked thread, so that it stops when it wakes.
+	owesStop bool
 	// delayedUntil is the end of a delay that the seed has chosen.
 	delayedUntil int64
 	// idleCalls counts the calls in a row with which the thread has polled for something, without waiting.

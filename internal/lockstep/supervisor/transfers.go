@@ -14,9 +14,9 @@ import (
 // This file handles the calls that move data through one descriptor. The kernel performs each of them once the
 // supervisor's copy of the descriptor is ready, so that it cannot block.
 
-// mayBeOnFUSE reports whether a descriptor with this name must not be copied. To close the copy would send a request to
+// mustNotCopy reports whether a descriptor with this name may be on FUSE, where closing a copy would send a request to
 // a server that is stopped.
-func (s *supervisor) mayBeOnFUSE(name string) bool {
+func (s *supervisor) mustNotCopy(name string) bool {
 	return s.job.ServesFUSE && strings.HasPrefix(name, "/") && !strings.HasPrefix(name, "/dev/") &&
 		!strings.HasPrefix(name, "/proc/")
 }
@@ -48,8 +48,8 @@ func (s *supervisor) read(t *thread) bool {
 		if t.Call() == unix.SYS_READ || t.Call() == unix.SYS_READV {
 			name = t.process.nameOf(t.Arg(0))
 		}
-		if s.mayBeOnFUSE(name) {
-			return s.useFile(t)
+		if s.mustNotCopy(name) {
+			return s.useFile(t, name)
 		}
 		own := t.borrow(t.Arg(0), unix.POLLIN)
 		if own < 0 || s.readMachineFile(t, name, own) || !t.mayBlock() {
@@ -123,8 +123,8 @@ func (s *supervisor) write(t *thread) bool {
 			if name == fuseDevice {
 				return s.answerBlocked(t)
 			}
-			if s.mayBeOnFUSE(name) {
-				return s.useFile(t)
+			if s.mustNotCopy(name) {
+				return s.useFile(t, name)
 			}
 		}
 		if t.borrow(t.Arg(0), unix.POLLOUT) < 0 || !t.mayBlock() {
@@ -209,9 +209,9 @@ func (s *supervisor) splice(t *thread) bool {
 		if t.process.nameOf(t.Arg(output)) == fuseDevice {
 			return s.answerBlocked(t)
 		}
-		if t.Arg(flags)&unix.SPLICE_F_NONBLOCK != 0 || s.mayBeOnFUSE(t.process.nameOf(t.Arg(input))) ||
+		if t.Arg(flags)&unix.SPLICE_F_NONBLOCK != 0 || s.mustNotCopy(t.process.nameOf(t.Arg(input))) ||
 			t.borrow(t.Arg(input), unix.POLLIN) < 0 || !t.mayBlock() {
-			return true
+			return useDescriptors(input, output)(s, t)
 		}
 	}
 	return anyReady(t.watched) || s.waitForDescriptor(t, unix.SO_RCVTIMEO)
@@ -219,9 +219,10 @@ func (s *supervisor) splice(t *thread) bool {
 
 // sendFile sends only as much as a blocking socket or pipe has room for. Callers must expect a short count anyway.
 func (s *supervisor) sendFile(t *thread) bool {
-	const output, count = 0, 3
+	const output, input, count = 0, 1, 3
+	useDescriptors(output, input)(s, t)
 	if !t.hasWaited {
-		if s.mayBeOnFUSE(t.process.nameOf(t.Arg(output))) || t.borrow(t.Arg(output), unix.POLLOUT) < 0 || !t.mayBlock() ||
+		if s.mustNotCopy(t.process.nameOf(t.Arg(output))) || t.borrow(t.Arg(output), unix.POLLOUT) < 0 || !t.mayBlock() ||
 			!isStream(int(t.watched[0].Fd)) {
 			return true
 		}
@@ -247,7 +248,7 @@ func (s *supervisor) sync(t *thread) bool {
 	if t.Call() == unix.SYS_SYNC || !s.job.ServesFUSE {
 		return t.answer(0)
 	}
-	return s.useFile(t)
+	return useDescriptors(0)(s, t)
 }
 
 // lockFile tries to take a lock without blocking, until it succeeds.

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
+	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // A handler prepares or performs the system call at which a thread has stopped. It reports whether the thread can
@@ -22,17 +23,23 @@ type trap struct {
 	only *condition
 }
 
-// condition holds if the low 32 bits of an argument pass a test with one of the values.
+// condition holds if the low 32 bits of an argument pass a test with one of the values, unless it is negated.
 type condition struct {
-	argument uint32
-	test     uint16 // BPF_JEQ, or BPF_JSET for a common bit
-	values   []uint32
+	argument  uint32
+	test      uint16 // BPF_JEQ, or BPF_JSET for a common bit
+	values    []uint32
+	isNegated bool
 }
 
 func on(h handler, calls ...uint32) trap { return trap{handler: h, calls: calls} }
 
 func (t trap) when(argument uint32, test uint16, values ...uint32) trap {
-	t.only = &condition{argument, test, values}
+	t.only = &condition{argument, test, values, false}
+	return t
+}
+
+func (t trap) unless(argument uint32, test uint16, values ...uint32) trap {
+	t.only = &condition{argument, test, values, true}
 	return t
 }
 
@@ -42,9 +49,10 @@ func traps(servesFUSE bool) []trap {
 	const anyBit = 0xffffffff
 	all := []trap{
 		on(s.futex, unix.SYS_FUTEX),
-		on(s.read, unix.SYS_READ, unix.SYS_READV, unix.SYS_RECVFROM, unix.SYS_RECVMSG, unix.SYS_RECVMMSG,
-			unix.SYS_ACCEPT, unix.SYS_ACCEPT4),
-		on(s.write, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_SENDTO, unix.SYS_SENDMSG, unix.SYS_SENDMMSG),
+		on(s.read, unix.SYS_READ, unix.SYS_READV, unix.SYS_RECVMSG, unix.SYS_RECVMMSG, unix.SYS_ACCEPT, unix.SYS_ACCEPT4),
+		on(s.read, unix.SYS_RECVFROM).unless(5, unix.BPF_JEQ, vdso.Unobserved),
+		on(s.write, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_SENDMSG, unix.SYS_SENDMMSG),
+		on(s.write, unix.SYS_SENDTO).unless(5, unix.BPF_JEQ, vdso.Unobserved),
 		on(s.epollWait, unix.SYS_EPOLL_WAIT, unix.SYS_EPOLL_PWAIT).when(3, unix.BPF_JSET, anyBit),
 		on(s.epollWait, unix.SYS_EPOLL_PWAIT2),
 		on(s.poll, unix.SYS_POLL, unix.SYS_PPOLL),
@@ -60,6 +68,9 @@ func traps(servesFUSE bool) []trap {
 		on(s.sync, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC, unix.SYS_SYNCFS),
 		on(s.lockFile, unix.SYS_FLOCK),
 		on(s.lockFile, unix.SYS_FCNTL).when(1, unix.BPF_JEQ, unix.F_SETLKW, unix.F_OFD_SETLKW),
+		on(s.readLink, unix.SYS_READLINK, unix.SYS_READLINKAT),
+		on(s.submitIO, unix.SYS_IO_SUBMIT),
+		on(s.awaitIO, unix.SYS_IO_GETEVENTS, unix.SYS_IO_PGETEVENTS),
 		on(s.readClock, unix.SYS_CLOCK_GETTIME, unix.SYS_GETTIMEOFDAY, unix.SYS_TIME),
 		on(s.describeMachine, unix.SYS_GETRANDOM, unix.SYS_GETCPU, unix.SYS_SCHED_GETAFFINITY,
 			unix.SYS_SCHED_SETAFFINITY, unix.SYS_GETRUSAGE, unix.SYS_TIMES, unix.SYS_SYSINFO),
@@ -75,7 +86,7 @@ func traps(servesFUSE bool) []trap {
 		on(s.awaitChild, unix.SYS_WAIT4, unix.SYS_WAITID),
 		on(s.execute, unix.SYS_EXECVE, unix.SYS_EXECVEAT),
 		on(s.exitThread, unix.SYS_EXIT),
-		on(s.mapCode, unix.SYS_MMAP).when(2, unix.BPF_JSET, unix.PROT_EXEC),
+		on(s.mapFile, unix.SYS_MMAP).when(2, unix.BPF_JSET, unix.PROT_EXEC),
 		on(s.answerGuest, unix.SYS_PRCTL).when(0, unix.BPF_JEQ, guest.Option),
 		on(s.useNotification, unix.SYS_IOCTL).when(1, unix.BPF_JEQ, unix.SECCOMP_IOCTL_NOTIF_RECV,
 			unix.SECCOMP_IOCTL_NOTIF_SEND),
@@ -85,31 +96,15 @@ func traps(servesFUSE bool) []trap {
 		// These would change the clock of the real machine.
 		on(failWith(unix.EPERM), unix.SYS_CLOCK_SETTIME, unix.SYS_SETTIMEOFDAY, unix.SYS_ADJTIMEX, unix.SYS_CLOCK_ADJTIME),
 		on(unsupported("io_uring_setup", "configure it to use epoll"), unix.SYS_IO_URING_SETUP),
-		on(unsupported("io_setup", "turn off its asynchronous I/O"), unix.SYS_IO_SETUP),
 		on(unsupported("signalfd", "let it use a signal handler or sigwait"), unix.SYS_SIGNALFD, unix.SYS_SIGNALFD4),
 		on(unsupported("semtimedop", "let it use POSIX semaphores"), unix.SYS_SEMTIMEDOP),
 		on(unsupported("mq_open", "let it use a socket or a pipe"), unix.SYS_MQ_OPEN),
 		on(unsupported("ptrace", "start it without a debugger, a tracer or LeakSanitizer"), unix.SYS_PTRACE),
 	}
 	if servesFUSE {
-		all = append(all, on(s.useFile, fileCalls...))
+		return append(fileTraps(), all...)
 	}
 	return all
-}
-
-// fileCalls may send a request to a FUSE server. If one answer wakes two threads, these traps keep them from racing.
-var fileCalls = []uint32{
-	unix.SYS_OPEN, unix.SYS_OPENAT, unix.SYS_CREAT, unix.SYS_CLOSE, unix.SYS_STAT, unix.SYS_LSTAT, unix.SYS_FSTAT,
-	unix.SYS_NEWFSTATAT, unix.SYS_STATX, unix.SYS_ACCESS, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2, unix.SYS_LSEEK,
-	unix.SYS_PREAD64, unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV, unix.SYS_TRUNCATE, unix.SYS_FTRUNCATE,
-	unix.SYS_FALLOCATE, unix.SYS_MSYNC, unix.SYS_GETDENTS64, unix.SYS_RENAME, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2,
-	unix.SYS_MKDIR, unix.SYS_MKDIRAT, unix.SYS_RMDIR, unix.SYS_LINK, unix.SYS_LINKAT, unix.SYS_UNLINK, unix.SYS_UNLINKAT,
-}
-
-// useFile lets the kernel perform a call that may block on FUSE.
-func (s *supervisor) useFile(t *thread) bool {
-	t.usesFile = true
-	return true
 }
 
 func failWith(errno unix.Errno) handler {
@@ -163,11 +158,15 @@ func filterOf(traps []trap) []unix.SockFilter {
 	for _, t := range traps {
 		decision := []unix.SockFilter{stop}
 		if t.only != nil {
+			ifPassed, otherwise := stop, allow
+			if t.only.isNegated {
+				ifPassed, otherwise = allow, stop
+			}
 			decision = []unix.SockFilter{load(argumentsOffset + 8*t.only.argument)}
 			for _, value := range t.only.values {
-				decision = append(decision, skipUnless(t.only.test, value, 1), stop)
+				decision = append(decision, skipUnless(t.only.test, value, 1), ifPassed)
 			}
-			decision = append(decision, allow)
+			decision = append(decision, otherwise)
 		}
 		for _, call := range t.calls {
 			filter = append(filter, skipUnless(unix.BPF_JEQ, call, len(decision)))

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/aio_abi.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -212,6 +213,47 @@ static void delays(void) {
   lag();
 }
 
+// The kernel lists listening sockets in a random order, a few for each read, and numbers them for the whole machine.
+static void listeners(void) {
+  for (int i = 0; i < 100; i++) {
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    bind(listener, (void *)&(struct sockaddr_in){AF_INET}, sizeof(struct sockaddr_in));
+    listen(listener, 1);
+  }
+  system("grep -c ' 0A ' /proc/net/tcp; readlink /proc/self/fd/4");
+}
+
+static void submit(int operation) {
+  aio_context_t context = 0;
+  syscall(SYS_io_setup, 4, &context);
+  struct iocb request = {.aio_lio_opcode = operation, .aio_fildes = creat("file", 0600), .aio_buf = (long)"abc",
+                         .aio_nbytes = 3};
+  syscall(SYS_io_submit, context, 1, &(struct iocb *){&request});
+  struct io_event event;
+  for (int i = 0; i < 2; i++) {
+    long count = syscall(SYS_io_getevents, context, 1, 1, &event, &(struct timespec){2, 0});
+    printf("%ld %lld %lld\n", count, event.res, ms());
+  }
+}
+
+static void submit_write(void) { submit(IOCB_CMD_PWRITE); }
+static void submit_fsync(void) { submit(IOCB_CMD_FSYNC); }
+
+static void *print_byte(void *address) {
+  char byte = *(volatile char *)address;
+  printf("%c %lld\n", byte, ms() / 1000);
+  return NULL;
+}
+
+// Two threads touch a page that a slow file system has yet to deliver.
+static void mapped(void) {
+  char *page = mmap(NULL, 1, PROT_READ, MAP_SHARED, open("slow/file", O_RDONLY), 0);
+  pthread_t both[2];
+  for (int i = 0; i < 2; i++) pthread_create(&both[i], NULL, print_byte, page), sleep(1);
+  printf("free %lld\n", ms() / 1000);
+  for (int i = 0; i < 2; i++) pthread_join(both[i], NULL);
+}
+
 static void uring(void) { syscall(SYS_io_uring_setup, 1, NULL); }
 
 static void fifo(void) {
@@ -231,7 +273,8 @@ int main(int count, char **arguments) {
   } all[] = {{"threads", threads}, {"randomness", randomness}, {"hour", hour},     {"timeouts", timeouts},
              {"signals", signals}, {"large", large},           {"locks", locks},   {"exec", exec_in_thread},
              {"clocks", clocks},   {"lag", lag},               {"delays", delays}, {"uring", uring},
-             {"fifo", fifo},       {"spin", spin}};
+             {"fifo", fifo},       {"spin", spin},             {"aio", submit_write}, {"aio-fsync", submit_fsync},
+             {"listeners", listeners}, {"mapped", mapped}};
   setvbuf(stdout, NULL, _IOLBF, 0);
   began = now(CLOCK_MONOTONIC);
   for (int i = 0; i < sizeof all / sizeof *all; i++)

@@ -33,9 +33,10 @@ const (
 	WallClocks = 1<<unix.CLOCK_REALTIME | 1<<unix.CLOCK_REALTIME_COARSE | 1<<unix.CLOCK_REALTIME_ALARM | 1<<unix.CLOCK_TAI
 
 	// The segment has the copy of the vDSO, the new functions, and the page.
-	codeOffset  = 0x8000
-	pageOffset  = 0x9000
-	segmentSize = 0xa000
+	codeOffset       = 0x8000
+	systemCallOffset = 0x8800
+	pageOffset       = 0x9000
+	segmentSize      = 0xa000
 )
 
 // Page is the state of the clocks of the running thread, in nanoseconds. The machine code depends on its layout.
@@ -71,6 +72,7 @@ func New() (Segment, error) {
 	if err := redirect(memory); err != nil {
 		return Segment{}, fmt.Errorf("read the kernel's vDSO: %w", err)
 	}
+	copy(memory[systemCallOffset:], systemCallOfGo())
 	return Segment{id, (*Page)(unsafe.Pointer(&memory[pageOffset]))}, nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
 const (
@@ -109,6 +110,7 @@ func (s *server) mount(o Options) error {
 		MountOptions: fuse.MountOptions{
 			AllowOther: true, Options: []string{"default_permissions"}, DirectMountStrict: true, FsName: "capsize",
 			Name: "capsize", MaxWrite: 1 << 20,
+			SyncRead: guest.IsSupervised(), // a supervisor must see which thread waits for a read
 		},
 	})
 	if err != nil {

@@ -1,0 +1,88 @@
+//go:build linux && amd64
+
+package supervisor
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// This file gives up on a thread that neither stops nor is blocked.
+
+// watch has what was observed of a thread since it was resumed.
+type watch struct {
+	lastCheck time.Time
+	// firstUsage is its processor time at the first check, and lastUsage that at the last one.
+	firstUsage, lastUsage time.Duration
+	// idleChecks counts the checks in a row between which it has slept.
+	idleChecks int
+}
+
+// The limits for a thread that does not stop. Neither depends on the load of the machine.
+const (
+	checkInterval = 100 * time.Millisecond
+	// maxComputation is processor time.
+	maxComputation = 10 * time.Second
+	// maxSleepChecks applies to a sleep that a signal could end, and maxDiskChecks to any other, as for a real disk.
+	maxSleepChecks = 25
+	maxDiskChecks  = 600
+)
+
+// checkProgress ends the run if a thread spins, or sleeps in a call that the supervisor does not know. To interrupt it
+// instead would make the run depend on real time.
+func (s *supervisor) checkProgress(t *thread, w *watch) {
+	now := time.Now()
+	if w.lastCheck.IsZero() {
+		w.lastCheck = now
+	}
+	if now.Sub(w.lastCheck) < checkInterval {
+		return
+	}
+	w.lastCheck = now
+	usage := t.process.processorTime()
+	if w.firstUsage == 0 {
+		w.firstUsage = usage
+	}
+	state := t.File("status").Text("State")
+	w.idleChecks++
+	if usage != w.lastUsage || strings.HasPrefix(state, "R") {
+		w.idleChecks = 0
+	}
+	w.lastUsage = usage
+	switch {
+	case usage-w.firstUsage > maxComputation:
+		s.giveUp(fmt.Errorf("a thread of %s has computed for %s without a system call. The supervisor runs one thread at "+
+			"a time, so a loop that waits for another thread never ends: let it call sched_yield or sleep, or test the "+
+			"program with real processes", t.process.name, maxComputation))
+	case w.idleChecks > maxDiskChecks || w.idleChecks > maxSleepChecks && strings.HasPrefix(state, "S"):
+		number, _, _ := strings.Cut(string(t.File("syscall")), " ")
+		s.giveUp(fmt.Errorf("a thread of %s waits in the system call %s (in the kernel's function %s), which the "+
+			"supervisor does not support: avoid that call, or test the program with real processes", t.process.name,
+			callName(number), t.File("wchan")))
+	}
+}
+
+// processorTime returns the real processor time of a process. Only one of its threads can add to it at a time.
+func (p *process) processorTime() time.Duration {
+	const scheduledTime = 2 // CPUCLOCK_SCHED, see clock_getcpuclockid(3)
+	var usage unix.Timespec
+	_ = unix.ClockGettime(int32(^p.pid<<3|scheduledTime), &usage) // a process that has ended uses none
+	return time.Duration(usage.Nano())
+}
+
+// callName returns the name of a call that can block and has no handler, or else its number.
+func callName(number string) string {
+	for call, name := range map[int]string{
+		unix.SYS_OPEN: "open", unix.SYS_OPENAT: "openat", unix.SYS_SEMOP: "semop", unix.SYS_MSGRCV: "msgrcv",
+		unix.SYS_MSGSND: "msgsnd", unix.SYS_CONNECT: "connect", unix.SYS_CLOSE: "close", unix.SYS_IOCTL: "ioctl",
+		unix.SYS_RECVMMSG: "recvmmsg", unix.SYS_TEE: "tee", unix.SYS_VMSPLICE: "vmsplice", unix.SYS_SPLICE: "splice",
+	} {
+		if fmt.Sprint(call) == number {
+			return name
+		}
+	}
+	return "with the number " + number
+}
