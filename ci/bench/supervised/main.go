@@ -1,9 +1,12 @@
-// Supervised compares the speed of tests under the supervisor of virtual time with that of real processes:
+// Supervised measures the supervisor of virtual time. By default it compares its speed with that of real processes:
 //
 //	go run ./ci/bench/supervised -seeds 10 CHECKER --system mine.yaml --nodes 3 --rate 50 --time-limit 6s
 //
 // It runs the same plan with each seed in both ways. A search runs enough tests side by side to fill the processors, so
 // the number of tests in a minute follows from their processor time.
+//
+// With -runs 3 it instead runs each seed three times under the supervisor, the last time under load, and compares the
+// histories byte for byte. Its exit status is 1 if any differ.
 package main
 
 import (
@@ -19,15 +22,22 @@ import (
 
 func main() {
 	seeds := flag.Int("seeds", 5, "number of tests in each way")
+	runs := flag.Int("runs", 0, "compare the histories of this many runs of each seed, instead of the speed")
+	load := flag.Int("load", 8, "with -runs: busy threads for each processor during the last run of a seed")
 	flag.Parse()
-	if flag.NArg() < 2 || *seeds < 1 {
-		log.Fatal("usage: supervised [-seeds N] CHECKER FLAGS-OF-CHECKER-RUN")
+	if flag.NArg() < 2 || *seeds < 1 || *runs < 0 || *runs == 1 {
+		log.Fatal("usage: supervised [-seeds N] [-runs N [-load N]] CHECKER FLAGS-OF-CHECKER-RUN")
+	}
+	if *runs > 0 {
+		if err := compareHistories(*seeds, *runs, *load); err != nil {
+			log.Fatal(err)
+		}
+		return
 	}
 	var real, supervised cost
 	for seed := 1; seed <= *seeds; seed++ {
-		command := slices.Concat(flag.Args()[:1], []string{"run", "--seed", strconv.Itoa(seed)}, flag.Args()[1:])
 		for cluster, total := range map[string]*cost{"local": &real, "virtual": &supervised} {
-			if err := total.add(command, cluster); err != nil {
+			if err := total.add(seed, cluster); err != nil {
 				log.Fatal(err)
 			}
 		}
@@ -37,17 +47,23 @@ func main() {
 	fmt.Printf("the supervisor reaches %.2f of the real rate\n", real.processor.Seconds()/supervised.processor.Seconds())
 }
 
+// testOf returns the command for one test, which stores its run below the directory runs.
+func testOf(seed int, cluster, runs string) *exec.Cmd {
+	own := []string{"run", "--seed", strconv.Itoa(seed), "--cluster", cluster, "--runs", runs}
+	return exec.Command(flag.Arg(0), slices.Concat(own, flag.Args()[1:])...)
+}
+
 // cost is the time of some tests.
 type cost struct{ processor, elapsed time.Duration }
 
 // add runs a test, which must be valid, because any other may end early.
-func (c *cost) add(command []string, cluster string) error {
+func (c *cost) add(seed int, cluster string) error {
 	runs, err := os.MkdirTemp("", "capsize-bench-")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(runs) }() // what remains only takes space
-	test := exec.Command(command[0], slices.Concat(command[1:], []string{"--cluster", cluster, "--runs", runs})...)
+	test := testOf(seed, cluster, runs)
 	began := time.Now()
 	if out, err := test.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", test, err, out)
