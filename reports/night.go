@@ -473,6 +473,7 @@ func (n *Night) left() string {
 		return plural(left, "test") + " not finished: in progress, or the checker was killed; " +
 			"checker nightly --resume continues"
 	default:
-		return plural(left, "test") + " not run: the budget was used up, or the nightly run was interrupted"
+		return plural(left, "test") + " not run: the budget was used up, or the nightly run was interrupted, " +
+			"unless a note gives another reason"
 	}
 }

@@ -35,6 +35,8 @@ type Test struct {
 	fixed []string // for a search, whose budget is the time limit: the keys that it does not vary. Nil for a single run
 	// fillsNight is true for a search that has an equal share of what is left of the budget.
 	fillsNight bool
+	// isOptional is true for a search under the supervisor, which not every machine and every program allows.
+	isOptional bool
 }
 
 // defaultWithin is the limit for detecting a known bug.

@@ -97,7 +97,7 @@ func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 				if !more {
 					break
 				}
-				if err := j.finish(i, j.runTest(working, i)); err != nil {
+				if err := j.finish(i, j.withFallback(j.tests[i], j.runTest(working, i))); err != nil {
 					return err
 				}
 			}
@@ -221,7 +221,11 @@ func (j *job) addTests(ctx context.Context, tests []Test, nights []storedNight, 
 			}
 		}
 		at := len(j.tests)
-		if record.HasOpenFailure() {
+		switch {
+		case t.isOptional: // the others get its time if it cannot run
+			at = 0
+			withFailures++
+		case record.HasOpenFailure():
 			at = withFailures
 			withFailures++
 		}
@@ -285,7 +289,12 @@ func (j *job) prepareOnce(t Test) {
 			if j.Prepare == nil {
 				return
 			}
-			if err = j.Prepare(ctx, &t.Plan); err != nil && ctx.Err() == nil {
+			err = j.Prepare(ctx, &t.Plan)
+			if t.isOptional && err == nil {
+				// A search would count it against the system if its nodes did not start under the supervisor.
+				_, err = harness.Doctor(ctx, t.Plan, io.Discard)
+			}
+			if err != nil && ctx.Err() == nil && !t.isOptional {
 				j.mu.Lock()
 				defer j.mu.Unlock()
 				j.record.Notes = append(j.record.Notes,

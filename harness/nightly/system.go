@@ -2,10 +2,12 @@ package nightly
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -35,7 +37,9 @@ func (s *searchedSystem) tests(budget time.Duration) []Test {
 		for _, key := range plankey.Lacking(plankey.InProgram) {
 			set[key] = false
 		}
-		tests = append(tests, searchOf(simulated, set))
+		test := searchOf(simulated, set)
+		test.isOptional = simulated.NeedsSupervisor()
+		tests = append(tests, test)
 	}
 	for i := range tests {
 		tests[i].Plan.TimeLimit = budget / time.Duration(len(tests))
@@ -52,11 +56,26 @@ func (s *searchedSystem) virtualPlan() (harness.Plan, error) {
 	if simulated.SystemFile == "" && !simulated.HasGoSource() {
 		return simulated, errors.New("it has neither a system file nor Go source")
 	}
-	if s.plan.Cluster != virtual.Cluster && simulated.NeedsSupervisor() { // a machine may forbid ptrace
-		return simulated, errors.New("it is no Go program with the key package")
+	isElsewhere := s.plan.Cluster != virtual.Cluster && s.plan.Cluster != "local"
+	if isElsewhere && simulated.NeedsSupervisor() {
+		return simulated, errors.New("it is no Go program with the key package, and its nodes run on other machines")
 	}
 	err := simulated.Validate()
 	return simulated, err
+}
+
+// withFallback turns the result of an optional search that has decided nothing into a note. The search with real
+// processes comes after it, and gets the time that is left.
+func (j *job) withFallback(t Test, r result) result {
+	if !t.isOptional || r.outcome != reports.Failed && r.outcome != reports.Unknown {
+		return r
+	}
+	why := text.Short(reports.Lines(r.why), maxReason)
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.record.Notes = append(j.record.Notes, fmt.Sprintf(
+		"%s could not be tested in virtual time, so the night relies on real processes: %s", t.System, why))
+	return result{why: why, took: r.took}
 }
 
 // searchOf returns the search of a plan. Its name does not have the directory of a working copy, because that may

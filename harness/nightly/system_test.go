@@ -1,0 +1,71 @@
+//go:build linux && amd64
+
+package nightly
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// nightWithoutPackage runs a night of an hour for a system that needs the supervisor.
+func (b *buggy) nightWithoutPackage() *reports.Night {
+	plan := harness.DefaultPlan()
+	plan.System = filepath.Join(b.dir, "store.yaml")
+	text, err := os.ReadFile(plan.System)
+	b.must(err)
+	b.must(os.WriteFile(plan.System, []byte(strings.Replace(string(text), "\npackage:", "\n#", 1)), 0o644))
+	plan.ResolveSystem("")
+	matrix := Searches(plan, func(string) bool { return false })
+	matrix.Budget = time.Hour
+	night, _, err := Run(b.t.Context(), Options{
+		Matrix: matrix, Runs: b.runs, Out: &b.out, Checker: "checker", Run: b.run, runSearch: b.search,
+		runBisection: b.bisect,
+	})
+	b.must(err)
+	return night
+}
+
+func TestOnlyAViolationUnderTheSupervisorChangesTheVerdictOfANight(t *testing.T) {
+	for _, c := range []struct {
+		what, failsOn string
+		want          harness.Status
+		realBudget    time.Duration
+	}{
+		{"both searches run", "", harness.StatusValid, 30 * time.Minute},
+		{"the supervisor gives up", "virtual", harness.StatusValid, time.Hour},
+		{"real processes cannot run", "local", harness.StatusFailed, 30 * time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBuggy(t)
+			b.changeSearch = func(_ *reports.Exploration, order searchOrder) error {
+				if order.plan.Cluster == c.failsOn {
+					return errors.New("no ptrace")
+				}
+				return nil
+			}
+			night := b.nightWithoutPackage()
+			real := b.orders[len(b.orders)-1]
+			hasNote := strings.Contains(strings.Join(night.Notes, " "), "relies on real processes: no ptrace")
+			if night.Status != int(c.want) || real.plan.Cluster != "local" || real.budget != c.realBudget ||
+				hasNote != (c.failsOn == "virtual") {
+				t.Errorf("%s: status %d, %s for the cluster %s, notes %q", c.what, night.Status, real.budget,
+					real.plan.Cluster, night.Notes)
+			}
+		})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newBuggy(t)
+		b.bugs["crash"] = b.commit()
+		if night := b.nightWithoutPackage(); !night.Tests[0].Red() || night.Tests[0].Cluster != "virtual" {
+			t.Errorf("the first test is %+v", night.Tests[0])
+		}
+	})
+}
