@@ -19,7 +19,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		"a snapshot lacks a key": {
 			"100 isolate n2; 200 acknowledges n1 1 220; 210 stored n1,n3 1; 500 isolate nobody; 600 installed n2" +
 				missedByN2 + keptByN1,
-			"Stale read on n2", "n2 installs a snapshot", "what a snapshot contains",
+			"Stale read on n2", `n2 logs "snapshot installed"`, "what a snapshot contains",
 		},
 		"a snapshot keeps a deleted key": {
 			onAllNodes + "300 deletes n1 1 320; 600 installed n2; 2000 returns n2 1 2010",
@@ -27,7 +27,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		},
 		"a start restores a faulty snapshot": {
 			onAllNodes + "300 taken n2; 400 kill n2 500; 900 leads n2 2" + missedByN2,
-			"Lost write on n2", "n2 writes a snapshot", "how a start combines",
+			"Lost write on n2", `n2 logs "snapshot taken"`, "how a start combines",
 		},
 		"a voter has appended behind a torn record": {
 			"50 torn n3 60; " + committed + "300 kill n3 400; 500 isolate n1; 900 leads n2 2" + missedByN2,
@@ -35,7 +35,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		},
 		"a snapshot before the write has no part in its loss": {
 			"50 installed n2; " + committed + "300 isolate n1; 900 leads n2 2" + missedByN2,
-			"Lost write of key k7000001", "n2 is first seen as the leader", "how voters compare logs",
+			"Lost write of key k7000001", "n2 is seen as the leader", "how voters compare logs",
 		},
 		"a deposed leader has once installed a snapshot": {
 			"100 isolate n1; 600 leads n2 2; 700 acknowledges n2 1 720; 750 sent n1; 800 misses n1 1 810",
@@ -59,7 +59,7 @@ func TestTheTitleTheCauseAndTheStoryOfOneRunBlameTheSameNodeOrNone(t *testing.T)
 		},
 		"a crash of a sender": {
 			"500 sent n1; 600 exits n1 fatal: the snapshot is gone",
-			"Unexpected exit on n1", "n1 sends a snapshot", "",
+			"Unexpected exit on n1", `n1 logs "snapshot sent"`, "",
 		},
 	} {
 		r := execute(t, c.statements)
@@ -143,7 +143,7 @@ func TestAMajorityIsOneOfTheVotersAtThatTime(t *testing.T) {
 func TestTheReasonForAnExitIsNoEventBeforeIt(t *testing.T) {
 	for reason, isEvent := range map[string]bool{"panic: nil map": true, "panic: snapshot installed": false} {
 		text := written(t, plainText, execute(t, "590 installed n2; 600 exits n2 "+reason))
-		if strings.Contains(text, "n2 installs a snapshot") != isEvent {
+		if strings.Contains(text, `n2 logs "snapshot installed"`) != isEvent {
 			t.Errorf("%s:\n%s", reason, text)
 		}
 	}

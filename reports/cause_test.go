@@ -94,7 +94,7 @@ func TestTheWriteThatAFailureHidesIsDrawn(t *testing.T) {
 			Violations: []checkers.Violation{{At: 3 * time.Second, Core: histories.Operations(history)[1:]}},
 		}}}}
 		page := written(t, WriteHTML, r)
-		for _, text := range []string{"A: write 7, failed", "definite failure (no leader)", "n1 said that the write of 7 had failed"} {
+		for _, text := range []string{"A: write 7, failed", "definite failure (no leader)", "the write of 7 ended with a definite failure on n1"} {
 			if strings.Contains(page, text) != drawn {
 				t.Errorf("%s: the page has %q: %t", outcome, text, !drawn)
 			}

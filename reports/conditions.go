@@ -55,8 +55,8 @@ func (r *Run) setupProblems() (problems []string) {
 	return append(problems, r.Advice...)
 }
 
-// testedRule says which script was running, and for which rule of Raft. A script can meet any bug on its way, so this
-// does not claim that the rule is violated.
+// testedRule says which script the run has played, and for which rule of Raft. A script can meet any bug on its way,
+// so this does not claim that the rule is violated.
 func (r *Run) testedRule() []Field {
 	if r.firstFinding(r.deciding()).Seen < 0 { // The script begins with the clients, at the time 0.
 		return nil
@@ -64,7 +64,8 @@ func (r *Run) testedRule() []Field {
 	for _, result := range r.Results {
 		table, isTable := result.Evidence.(*checkers.Table)
 		if isTable && result.Checker == "script" && table.Text != "" {
-			return []Field{{"script", `the one that tests "` + strings.TrimSuffix(table.Text, ".") + `" was running`}}
+			rule := strings.TrimSuffix(table.Text, ".")
+			return []Field{{"script", `the run played the one that tests "` + rule + `"`}}
 		}
 	}
 	return nil

@@ -181,7 +181,7 @@ func TestACrashAppearsOnceWithTheFilesThatLostData(t *testing.T) {
 		}
 	}
 	_, logs, _ := strings.Cut(top, "Logs at that time")
-	wants(t, logs, "from 1.000 s to", `appends entry 7 <span class="when">(at 0.900 s)`, "n2 crashes")
+	wants(t, logs, "from 1.000 s to", `appends entry 7 <span class="when">(at 0.900 s)`, "n2 exits, with")
 	lacks(t, logs, "wal.go")
 }
 
@@ -194,8 +194,8 @@ func TestAFailureSaysWhichScriptWasRunning(t *testing.T) {
 	r := invalidRun(100)
 	lacks(t, written(t, WriteHTML, r), "Script:")
 	r.Results = append(r.Results, checkers.Result{Checker: "script", Verdict: checkers.Valid, Evidence: &checkers.Table{Text: "A node votes once"}})
-	wants(t, written(t, WriteHTML, r), "Script:</strong> the one that tests &#34;A node votes once&#34; was running.")
-	wants(t, written(t, plainText, r), `script   the one that tests "A node votes once" was running`)
+	wants(t, written(t, WriteHTML, r), "Script:</strong> the run played the one that tests &#34;A node votes once&#34;.")
+	wants(t, written(t, plainText, r), `script   the run played the one that tests "A node votes once"`)
 }
 
 func TestAShortenedExitKeepsItsFirstError(t *testing.T) {

@@ -129,9 +129,10 @@ func logsSection(e *checkers.LogsEvidence) Section {
 
 func livenessSection(e *checkers.LivenessEvidence) Section {
 	t := checkers.Table{
-		Title: "Recovery of each node after the last heal", Columns: []string{"node", "first ok answer after"},
-		Text: fmt.Sprintf("Everything was healed at %s, and each node then had %s to answer.", clock(e.HealedAt),
-			duration(e.Bound)),
+		Title:   "Recovery of each node at the end of the run",
+		Columns: []string{"node", "an operation that was sent to it succeeded after"},
+		Text: fmt.Sprintf("The times count from %s. Each node had %s to serve or to redirect an operation.",
+			clock(e.HealedAt), duration(e.Bound)),
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Answered)) {
 		t.Rows = append(t.Rows, []string{node, duration(e.Answered[node])})

@@ -92,7 +92,7 @@ func (r *Run) summaryOf(result checkers.Result) string {
 
 // laterEvidence has what proves an anomaly besides the operations of its proof.
 var laterEvidence = map[checkers.Anomaly]string{
-	checkers.LostWrite:       "after a wait, every node that answers reads still returned the older value",
+	checkers.LostWrite:       "after a wait, every node that still answered reads returned the older value",
 	checkers.AppliedTwice:    "the revisions show that the older value was written again",
 	checkers.DivergedReplica: "after a wait, the nodes still returned different values",
 }
@@ -103,7 +103,7 @@ func laterEvidenceOf(v checkers.Violation) string {
 		return laterEvidence[v.Anomaly]
 	}
 	return "after a wait, " + lists.And(checkers.NodesOf(v.Lacking)) + " still returned the older value, and another " +
-		"node the newer one"
+		"node a newer one"
 }
 
 // reasons explains by their labels why the operations of a short proof are not linearizable. It returns nothing if the

@@ -74,18 +74,26 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 		}
 	case *checkers.LivenessEvidence:
 		for _, node := range e.Silent {
-			add(node, min(e.HealedAt+e.Bound, r.end()), "does not serve after the last heal")
+			if after, hasServed := e.Answered[node]; hasServed && after <= e.Bound {
+				add(node, r.end(), "has not served its final reads")
+			} else {
+				add(node, min(e.HealedAt+e.Bound, r.end()), "has not served since "+clock(e.HealedAt))
+			}
 		}
 	case *checkers.ServingEvidence:
 		for _, s := range e.Silent[:min(len(e.Silent), 1)] {
+			missing := "operation"
+			if s.Updates {
+				missing = "write"
+			}
 			for _, node := range s.Quorum {
-				add(node, s.To, "has not served since "+clock(s.From))
+				add(node, s.To, "has served no "+missing+" since "+clock(s.From))
 			}
 		}
 	case *checkers.LeadersEvidence:
 		for _, conflict := range e.Conflicts[:min(len(e.Conflicts), 1)] {
 			for _, claim := range slices.Backward(claimsOf(r)[conflict.Group][termKey{conflict.Generation, conflict.Term}]) {
-				add(claim.node, min(claim.at, r.end()), "leads"+histories.InTerm(" term %d", conflict.Term))
+				add(claim.node, min(claim.at, r.end()), "has led"+histories.InTerm(" term %d", conflict.Term)+" by now")
 			}
 		}
 	case *checkers.AgreementEvidence:
@@ -101,7 +109,8 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 // backgroundOf returns an event of the history as context of a failure, if it is a fault, a restart or an election.
 func (r *Run) backgroundOf(e *histories.Event) []happening {
 	switch f := e.Fault; {
-	case f != nil && f.Phase == histories.Heal && r.Faults[f.Name].Process == histories.ProcessEnded:
+	case f != nil && f.Phase == histories.Heal && r.Faults[f.Name].Process == histories.ProcessEnded &&
+		r.Faults[f.Name].Silences:
 		return []happening{happeningAt("nemesis", e.Time, safeLine("restart "+strings.Join(f.Nodes, " "), 50), false)}
 	case f != nil && (f.Phase == histories.TookEffect || f.Phase == histories.Healed):
 		text := histories.FaultTitle(f.Name) + " " + cmp.Or(f.Detail, f.Target)

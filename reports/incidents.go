@@ -160,13 +160,13 @@ func namesOf(claims []leaderClaim) string {
 // turnsOf returns when everything was healed, and when the final reads began.
 func turnsOf(results []checkers.Result, operations []histories.Operation) []incident {
 	var list []incident
-	if e := checkers.Find[*checkers.LivenessEvidence](results...); e != nil && e.HealedAt > 0 {
-		list = append(list, incident{At: e.HealedAt, Text: "all healed"})
+	if at := slices.IndexFunc(operations, func(op histories.Operation) bool { return op.Final }); at >= 0 {
+		list = append(list, incident{At: operations[at].Call, Text: "final reads"})
 	}
-	for i := range operations {
-		if operations[i].Final {
-			return append(list, incident{At: operations[i].Call, Text: "final reads"})
-		}
+	// In a run without faults, the time of healing is that of the first final read.
+	e := checkers.Find[*checkers.LivenessEvidence](results...)
+	if e != nil && e.HealedAt > 0 && (len(list) == 0 || list[0].At != e.HealedAt) {
+		list = slices.Insert(list, 0, incident{At: e.HealedAt, Text: "all healed"})
 	}
 	return list
 }

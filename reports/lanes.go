@@ -139,7 +139,7 @@ func (s *stay) Text() string {
 	}
 	switch s.state {
 	case pictures.Rival:
-		return fmt.Sprintf("leader of term %d, at the same time as %s", s.Status.Term, strings.Join(s.Rivals, " and "))
+		return fmt.Sprintf("leader of term %d, like %s", s.Status.Term, strings.Join(s.Rivals, " and "))
 	case pictures.Leader:
 		return "leader" + histories.InTerm(" of term %d", s.Status.Term)
 	case pictures.Following:
@@ -150,7 +150,7 @@ func (s *stay) Text() string {
 		if role == "follower" { // Most systems only report whether a node leads.
 			role = "follower or candidate"
 		}
-		return fmt.Sprintf("%s%s, without a leader", role, histories.InTerm(" in term %d", s.Status.Term))
+		return fmt.Sprintf("%s%s, without a known leader", role, histories.InTerm(" in term %d", s.Status.Term))
 	case pictures.Down:
 		return "down: " + s.Cause
 	case pictures.Paused:

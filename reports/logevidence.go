@@ -104,7 +104,7 @@ func (f *nodeFiles) restoredBefore(end checkers.ProcessEnd) []logQuote {
 		return line.Timed && restores.MatchString(line.Text)
 	})
 	return lists.Map(lines[max(0, len(lines)-maxQuotes):], func(line excerpt.Line) logQuote {
-		return logQuote{"At its start, " + end.Node + " logged", quoteOf(line)}
+		return logQuote{"Before its exit, " + end.Node + " logged", quoteOf(line)}
 	})
 }
 

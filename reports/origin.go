@@ -88,10 +88,14 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 	}
 	for i, op := range s.core {
 		who := fmt.Sprintf("%s: process %d", operationLabel(i), op.Process)
+		sender := who
 		if op.Node != "" {
 			who += " → " + op.Node
 		}
-		add("operation", op.Call, who+": "+describe(asked(op))+" starts")
+		if op.Attempts <= 1 { // Otherwise the first request may have gone to another node.
+			sender = who
+		}
+		add("operation", op.Call, sender+": "+describe(asked(op))+" starts")
 		if op.Return != histories.Forever {
 			add("operation", op.Return, who+": "+describe(op)+" returns, "+outcome(op.Type))
 		}
@@ -114,7 +118,7 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 		}
 	}
 	if s.crash != nil {
-		add("exit", s.to, "✗ "+s.crash.Node+" crashes, with the output that is shown above")
+		add("exit", s.to, "✗ "+s.crash.Node+" exits, with the output that is shown above")
 	}
 	slices.SortStableFunc(before, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
 	return now, before[max(0, len(before)-2*maxCell):]

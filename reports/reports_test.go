@@ -318,7 +318,7 @@ func TestTheSummaryTellsWhyAndHowToDoItAgain(t *testing.T) {
 	}
 	wants(t, summary, "cas 100045 → 100052", "Faults of the run: partition leader n1 (3.029 s to 5.225 s)", "```sh\nchecker run --config", "| ✗ invalid | linearizability | Non-linearizable", "✓ No violation found by ", "seed 5")
 	lacks(t, summary, "| ✓ valid | faults")
-	wants(t, written(t, WriteSummary, failedRun()), "HARNESS FAILED", "- harness: start n3", "No fault took effect.")
+	wants(t, written(t, WriteSummary, failedRun()), "HARNESS FAILED", "- harness: start n3", "No fault of the nemesis took effect.")
 }
 
 func TestWhatXMLCannotHoldIsLeftOut(t *testing.T) {

@@ -34,8 +34,8 @@ type storyView struct {
 	Write         string // that the panels follow; empty: none
 	Panels        []storyPanel
 	Width, Height int // of each picture; 0: the cluster is too large for one
-	// HasUnsynced and HasLost say whether the legend needs these marks.
-	HasUnsynced, HasLost bool
+	// HasUnsynced, HasLost and HasUnsure say whether the legend needs these marks.
+	HasUnsynced, HasLost, HasUnsure bool
 }
 
 type storyPanel struct {
@@ -56,6 +56,7 @@ type storyBox struct {
 type storyLink struct {
 	X1, Y1, X2, Y2 int
 	IsCut          bool // in at least one direction
+	IsUnsure       bool // it is not known to be cut, but a fault may have cut or disturbed it
 }
 
 // maxDrawnNodes is the size of the largest cluster whose links a panel can show.
@@ -82,8 +83,12 @@ func viewStory(s story.Story) *storyView {
 			box.Role = short(node.Role, 12)
 			for k, other := range panel.Boxes {
 				name := step.Nodes[k].Name
-				isCut := slices.Contains(step.Cut, node.Name+">"+name) || slices.Contains(step.Cut, name+">"+node.Name)
-				panel.Links = append(panel.Links, storyLink{other.X, other.Y, box.X, box.Y, isCut})
+				isAmong := func(links []string) bool {
+					return slices.Contains(links, node.Name+">"+name) || slices.Contains(links, name+">"+node.Name)
+				}
+				isUnsure := isAmong(step.Unsure) && !isAmong(step.Cut)
+				panel.Links = append(panel.Links, storyLink{other.X, other.Y, box.X, box.Y, isAmong(step.Cut), isUnsure})
+				view.HasUnsure = view.HasUnsure || isUnsure
 			}
 			panel.Boxes = append(panel.Boxes, box)
 			view.HasUnsynced = view.HasUnsynced || node.Copy == story.Unsynced

@@ -71,10 +71,15 @@ func (x *execution) do(id int, words []string) {
 	case "isolate":
 		if x.partition != nil {
 			fault(*x.partition, histories.Heal, at)
+			fault(*x.partition, histories.Healed, at)
+		}
+		if node == "nobody" {
+			x.partition = nil
+			return
 		}
 		x.partition = &histories.Fault{ID: id, Name: "partition"}
 		for _, other := range x.Nodes {
-			if other != node && node != "nobody" {
+			if other != node {
 				x.partition.Cut = append(x.partition.Cut, node+">"+other, other+">"+node)
 			}
 		}
@@ -167,19 +172,19 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 	}{
 		"a leader commits alone": {
 			stranded + "200 acknowledges n1 1 220" + missedByN2, evidence.CommitWithoutMajority,
-			"n1 stored the write of k7000001 at 0.210 s. n1 acknowledged it at 0.220 s, although", "stored only on n1",
+			"n1 stored the key of the write at 0.210 s. n1 acknowledged the write of k7000001 at 0.220 s, although", "stored only on n1",
 		},
 		"it has led before": {
 			"20 isolate n1; 30 accepts n1 2 90; 50 isolate nobody; 60 leads n1 3; 100 isolate n1; 200 acknowledges n1 1 220; " +
-				"210 stored n1 1; 600 leads n2 4" + missedByN2, evidence.StaleMatchIndex, "never acknowledged while it was cut off", "n1 acknowledges",
+				"210 stored n1 1; 600 leads n2 4" + missedByN2, evidence.StaleMatchIndex, "and never acknowledged it", "n1 acknowledges",
 		},
 		"a request outlives its leader": {
 			stranded + "200 acknowledges n1 1 820; 800 isolate nobody; 810 gone n1 1" + missedByN2, evidence.OverwrittenRequest,
-			"n2 was first seen as the leader of term 2 at 0.600 s", "All nodes are connected. n1 acknowledges",
+			"n2 was seen as the leader of term 2 at 0.600 s", "No link between nodes is cut. n1 acknowledges",
 		},
 		"its entry had been replaced": {
 			stranded + "200 acknowledges n1 1 820; 700 acknowledges n2 2 720; 800 isolate nobody; 810 stored n1 2" + missedByN2,
-			evidence.OverwrittenRequest, "n2 was first seen as the leader of term 2 at 0.600 s", "n1 acknowledges",
+			evidence.OverwrittenRequest, "n2 was seen as the leader of term 2 at 0.600 s", "n1 acknowledges",
 		},
 		"its entry was still there": {
 			stranded + "200 acknowledges n1 1 820; 700 acknowledges n2 2 720; 800 isolate nobody; 900 stored n1 2" + missedByN2,
@@ -187,15 +192,15 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"figure 8": {figure8 + missedByN2, evidence.OldEntryCounted, "and n3 at 1.100 s", "n1 answers a read that shows the write"},
 		"figure 8, but an entry of the new term was committed": {
-			figure8 + "; 1110 acknowledges n1 2 1150" + missedByN2, evidence.OutdatedLeader, "term 4 without the write", "n2 is first seen",
+			figure8 + "; 1110 acknowledges n1 2 1150" + missedByN2, evidence.OutdatedLeader, "term 4 without the write", "n2 is seen",
 		},
 		"a vote for an older log": {
 			committed + "300 isolate n1; 900 leads n2 2; 890 gone n3 1" + missedByN2, evidence.OutdatedLeader,
-			"the leader of term 2 without the write", "n1 is cut off. n2 is first seen as the leader of term 2 without the write",
+			"the leader of term 2 without the write", "n1 is cut off. n2 is seen as the leader of term 2 without the write",
 		},
 		"a voter follows the old leader": {
 			"50 isolate n1; 90 leads n2 2; " + committed + "300 isolate n1; 900 leads n2 3" + missedByN2, evidence.OldLeaderAccepted,
-			"leader in term 1. n2 was first seen as the leader of term 2", "n3 stores the write",
+			"leader in term 1. n2 was seen as the leader of term 2", "n3 stores the key of the write",
 		},
 		"no fsync": {
 			committed + "230 power-failure n3 400; 240 gone n3 1; 300 isolate n1; 900 leads n2 2" + missedByN2, evidence.Unsynced,
@@ -207,7 +212,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a buffer": {
 			"100 isolate n2; 200 acknowledges n1 1 220; 210 stored n1 1; 230 kill n3 400; 900 leads n2 2" + missedByN2,
-			evidence.LostAtRestart, "n3 could have received it", "n2 answers a read",
+			evidence.LostAtRestart, "n3 was not seen to store it before its crash", "n2 answers a read",
 		},
 		"a follower truncates": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 300 gone n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
@@ -215,15 +220,15 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"it truncates a log that only grows": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
-			evidence.EntryRemoved, "n2 has it in its files", "although its files contain it",
+			evidence.EntryRemoved, "n2 had the key in its files", "although its files contain the key",
 		},
 		"a follower commits its tail": {
 			tailOfN2 + "600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2, evidence.NotApplied,
-			"may have applied them instead.", "although its files contain it",
+			"may have applied that write instead.", "although its files contain the key",
 		},
 		"a leader has committed its tail": {
 			tailOfN2 + "40 isolate n1; 200 leads n2 3; 250 isolate n2; 600 isolate n3; 700 stored n2 1; 900 leads n2 5" + missedByN2,
-			evidence.OldEntryCounted, "instead. n2 was first seen as the leader of term 3", "although its files contain it",
+			evidence.OldEntryCounted, "instead. n2 was seen as the leader of term 3", "although its files contain the key",
 		},
 	} {
 		r := execute(t, c.statements)
@@ -245,7 +250,7 @@ func TestALatePollGivesNoCopyToANodeThatWasCutOff(t *testing.T) {
 		changes[1].After = 205 * time.Millisecond
 		changes[1].By += 20 * time.Millisecond
 	}
-	if c := r.Cause(); !strings.HasPrefix(c.Text, "n1 stored the write of k7000001 at 0.210 s, and n3 between 0.205 s and 0.230 s. ") {
+	if c := r.Cause(); !strings.HasPrefix(c.Text, "n1 stored the key of the write at 0.210 s, and n3 between 0.205 s and 0.230 s. ") {
 		t.Errorf("the cause is %+v", c)
 	}
 }
@@ -286,7 +291,7 @@ func TestTwoLeadersAreAForgottenVoteOnlyAfterARestart(t *testing.T) {
 	} {
 		r := execute(t, "500 leads n1 2; 900 leads n2 2; "+between)
 		steps := r.failureStory().Steps
-		if r.Cause().Mechanism != want || len(steps) == 0 || steps[len(steps)-1].Text != "n2 is first seen as the leader of term 2 too." {
+		if r.Cause().Mechanism != want || len(steps) == 0 || steps[len(steps)-1].Text != "n2 is seen as the leader of term 2 too." {
 			t.Errorf("%s: %+v\n%+v", between, r.Cause(), steps)
 		}
 	}
@@ -335,7 +340,7 @@ func TestThePanelsShowRolesLinksAndCopies(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the panels are %q, want %q", got, want)
 	}
-	wants(t, written(t, WriteHTML, r), `<ol class="panels of-6">`, "has the write of k7000001 in its files")
+	wants(t, written(t, WriteHTML, r), `<ol class="panels of-6">`, "has the key of the write of k7000001 in its files")
 	wants(t, written(t, WriteSummary, r), "6. At 2.010 s: n2 answers a read without the write.")
 }
 

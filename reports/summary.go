@@ -99,7 +99,7 @@ func faultsInWords(r *Run) string {
 	}
 	switch more := len(views) - most; {
 	case len(views) == 0:
-		return "No fault took effect."
+		return "No fault of the nemesis took effect."
 	case more > 0:
 		list = append(list, fmt.Sprintf("%d more", more))
 	}

@@ -165,7 +165,7 @@ func (v *viewer) showsTwoLeaders() {
 	r.History = append(r.History, histories.Event{Index: len(r.History), Time: fixtureSpan, Process: histories.Observer, Type: histories.Info, F: "status", Node: "n2", Status: &histories.Status{Up: true, Term: 7, Role: "leader", Leader: "n2"}},
 		histories.Event{Index: len(r.History) + 1, Time: fixtureSpan + time.Second, Process: histories.Observer, Type: histories.Info, F: "state", Node: "n2"})
 	page := written(v, WriteHTML, r)
-	wants(v, page, "2 leaders in term 7: n5 and n2", "leader of term 7, at the same time as n2", ">one of two leaders of a term</text>")
+	wants(v, page, "2 leaders in term 7: n5 and n2", "leader of term 7, like n2", ">one of two leaders of a term</text>")
 	lacks(v, written(v, WriteHTML, validRun(900)), ">one of two leaders of a term</text>", "leaders in term")
 	v.open(r)
 	x, y := v.place()
@@ -174,7 +174,7 @@ func (v *viewer) showsTwoLeaders() {
 		v.Fatal(err)
 	}
 	v.do(chromedp.MouseEvent(chromedp.MouseMoved, x, y), chromedp.MouseEvent(chromedp.MouseMoved, x+490, below)) // the last lane
-	v.becomes(".tip", `n5: leader of term 7, at the same time as n2`)
+	v.becomes(".tip", `n5: leader of term 7, like n2`)
 	browser.Picture(v, v.ctx, "two-leaders")
 }
 

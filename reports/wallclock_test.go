@@ -60,7 +60,7 @@ func TestTwoLeadersThatOnlyTracesShowAreNamed(t *testing.T) {
 		Invariant: invariants.ElectionSafety, Name: "election safety", Events: []invariants.Event{{Kind: invariants.Leader, Term: 4, Owner: "n4", Time: r.Started.Add(14 * time.Second).UnixNano()}},
 	}}}}})
 	page := written(t, WriteHTML, r)
-	wants(t, page, "14.000 s</th><td>2 leaders in term 4: n3 and n4", "leader of term 4, at the same time as n4", "1 violation not shown")
+	wants(t, page, "14.000 s</th><td>2 leaders in term 4: n3 and n4", "leader of term 4, like n4", "1 violation not shown")
 	lacks(t, page, "✗ I1")
 }
 

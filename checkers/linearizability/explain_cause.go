@@ -62,8 +62,9 @@ func (v *registerViolation) cause(c *conflict) string {
 	case there && later.quiet && v.diverged(later):
 		v.anomaly = checkers.DivergedReplica
 		v.lacking = v.stillOld(later)
+		isAfterWait := func(op histories.Operation) bool { return v.lag.IsExceeded(c.again, op) }
 		return fmt.Sprintf("a replica has diverged, because the last reads, more than %s later, returned %s: %s",
-			consistency.Convergence, later.byNode(), fact)
+			consistency.Convergence, later.byNode(isAfterWait), fact)
 	case there:
 		overwritten := ""
 		if value := newer.Output.String(); value != c.new.name {
@@ -178,10 +179,11 @@ func (l *laterValues) last() map[string]histories.Operation {
 	return last
 }
 
-// byNode writes the last value that each node returned: "5 on n1, n3 and 7 on n2".
-func (l *laterValues) byNode() string {
+// byNode writes the last value that each node returned, if that operation counts: "5 on n1, n3 and 7 on n2".
+func (l *laterValues) byNode(counts func(histories.Operation) bool) string {
 	nodes := make(map[string][]string)
 	last := l.last()
+	maps.DeleteFunc(last, func(_ string, op histories.Operation) bool { return !counts(op) })
 	for _, node := range slices.Sorted(maps.Keys(last)) {
 		value := formatFound(last[node].Output)
 		nodes[value] = append(nodes[value], node)
@@ -201,7 +203,8 @@ func (v *registerViolation) describeLater(c *conflict) string {
 	last := later.last()
 	delete(last, "")
 	if delete(last, c.again.Node); len(last) > 0 {
-		text += "; later reads returned " + later.byNode()
+		isLater := func(op histories.Operation) bool { return op.Invoked != c.again.Invoked }
+		text += "; later reads returned " + later.byNode(isLater)
 	}
 	return text
 }
@@ -237,7 +240,7 @@ func (v *registerViolation) reverted(later *laterValues) string {
 			"returned %s; the first of them is %s",
 			describe(*c.between), c.new.name, len(reads), strings.Join(slices.Compact(readers), ", "), older, describe(c.again))
 	} else {
-		text += fmt.Sprintf("; %s was lost: all nodes returned %s afterwards", c.new.name, older)
+		text += fmt.Sprintf("; %s was lost: %s returned %s afterwards", c.new.name, lists.And(v.nodes), older)
 	}
 	if write, state := v.writeOf(c.old.value); !c.old.initial && state == possible &&
 		(c.again.Revision == 0 || v.revisionOf(c.new) == 0) {

@@ -389,7 +389,7 @@ func TestViolationsAreExplained(t *testing.T) {
 		},
 		"an old value on some nodes": {
 			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 2\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1", 3,
-			[]string{"key k17: read at 0.006 s by process 4 on n1 returned 1, but ", "; later reads returned 1 on n1, n2"},
+			[]string{"key k17: read at 0.006 s by process 4 on n1 returned 1, but ", "; later reads returned 1 on n2"},
 		},
 		"a lost write": {
 			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\np4 n2 read\np4 ok 1\nwait\np4 n1 read\np4 ok 1\np5 n2 read\np5 ok 1\np6 n3 read\np6 ok 1", 3,

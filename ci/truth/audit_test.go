@@ -90,6 +90,7 @@ func (r *reading) expect(holds bool, kind, text string) {
 // text checks each claim in a text, whose own time is at.
 func (r *reading) text(text string, at time.Duration) {
 	text = quotation.ReplaceAllString(text, `""`)
+	r.recovery(text)
 	for _, c := range claims {
 		for _, s := range c.read(text, at) {
 			if r.facts.knows(s) {
@@ -119,6 +120,9 @@ func (r *reading) failure() {
 		at = max(at, finding.Conflict.At)
 	}
 	r.expect(cause.Text == "" || cause.Citation() != "", "record of a statement", cause.Text)
+	for _, v := range checkers.Conflicts(r.run.Results...) {
+		r.laterReads(v)
+	}
 	r.text(r.run.Title, at)
 	r.text(r.run.Headline, at)
 	r.text(cause.Text, at)
@@ -151,8 +155,10 @@ func (r *reading) hasRecovered() bool {
 
 // supposedFailures checks the stories that a run would get if one of its nodes had failed. So valid runs count too.
 func (r *reading) supposedFailures() {
-	for i, node := range r.run.Nodes {
-		at := r.facts.until * time.Duration(i+1) / time.Duration(len(r.run.Nodes))
+	const count = 8
+	for i := range count {
+		node := r.run.Nodes[i%len(r.run.Nodes)]
+		at := r.facts.until * time.Duration(i+1) / count
 		r.story(story.Failure{Title: "Supposed failure on " + node, Node: node, At: at})
 	}
 }
@@ -176,14 +182,28 @@ func (r *reading) story(failure story.Failure) {
 		if step.At <= r.facts.until {
 			r.panel(step)
 		}
-		if match := answerStep.FindStringSubmatch(step.Text); match != nil {
-			isShown := func(cut []string) bool { return slices.Equal(cut, sorted(step.Cut)) }
-			cuts := r.facts.cutsAtAnswers(match[1], step.At)
-			r.expect(len(cuts) == 0 || slices.ContainsFunc(cuts, isShown), "order of equal times", step.Text)
-		}
+		r.links(step)
 	}
 	if failure.Node != "" && strings.Contains(failure.Title, failure.Node) {
 		r.restarts(failure, steps)
+	}
+}
+
+// links checks that a picture draws no cut link as open, and no open link as cut.
+func (r *reading) links(step story.Step) {
+	if r.facts.hasProbedLinks(step.At) {
+		return
+	}
+	drawn := lists.Filter(step.Cut, func(link string) bool { return !strings.Contains(link, "client") })
+	isDrawn := func(cut []string) bool {
+		isCut := func(link string) bool { return slices.Contains(cut, link) }
+		isMarked := func(link string) bool { return slices.Contains(drawn, link) || slices.Contains(step.Unsure, link) }
+		return lists.All(drawn, isCut) && lists.All(cut, isMarked)
+	}
+	r.expect(slices.ContainsFunc(r.facts.cutsIn(step.At, step.At), isDrawn), "links in a panel", step.Text)
+	if match := answerStep.FindStringSubmatch(step.Text); match != nil && r.view.hasExactLinks {
+		cuts := r.facts.cutsAtAnswers(match[1], step.At)
+		r.expect(len(cuts) == 0 || slices.ContainsFunc(cuts, isDrawn), "order of equal times", step.Text)
 	}
 }
 

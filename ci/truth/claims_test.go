@@ -83,7 +83,7 @@ var claims = []claim{
 	form("time of an election", `NODE is elected(?: in term TERM)?`, func(f *facts, s said) bool {
 		return f.wasElected(s.node, s.term, s.from-10*rounding, s.to+10*rounding)
 	}),
-	form("leader of a term", `NODE (?:is|was) first seen as the leader(?: of term TERM)?(?: WHEN)?`, hadBeenElected),
+	form("leader of a term", `NODE (?:is|was) (?:first )?seen as the leader(?: of term TERM)?(?: WHEN)?`, hadBeenElected),
 	form("leader of a term", `[Tt]he last status of NODE.{0,30} was leader(?: in term TERM)?`, hadBeenElected),
 	form("leader of a term", `NODE (?:was elected|had just been elected|took over|led|had already won)(?: in)? term TERM`,
 		func(f *facts, s said) bool { return f.wasElected(s.node, s.term, beforeRun, f.until) }),
@@ -128,6 +128,16 @@ var claims = []claim{
 		isAhead := func(node string) bool { return f.appliedBy(node, s.to) > f.appliedBy(s.node, s.to) }
 		return slices.ContainsFunc(f.nodes, isAhead)
 	}),
+	form("open links", `(?:Since FROM, )?(?:[Aa]ll nodes are connected|[Nn]o link between nodes is cut)`,
+		func(f *facts, s said) bool {
+			isOpen := func(cut []string) bool { return len(cut) == 0 }
+			stayedOpen := s.to-s.from < 2*rounding || lists.All(f.cutsIn(s.from+rounding, s.to-rounding), isOpen)
+			return stayedOpen && slices.ContainsFunc(f.cutsIn(s.to, s.to), isOpen)
+		}),
+	form("fault of a disk", `disk of NODE becomes slow`, diskFault("slow")),
+	form("fault of a disk", `disk of NODE stalls`, diskFault("stall")),
+	form("fault of a disk", `disk of NODE returns errors|NODE (?:gets|got) errors from its disk`,
+		diskFault("", "error", "fsyncgate", "full")),
 	form("place of a loss", `NODE\S* voted for \S+ in term TERM, but lost the vote in a restart`, keptVoteUntilRestart),
 	form("messages of a stall", `FROM to UNTIL, NODE sent OTHER (?:[\w, ]* )?COUNT heartbeats`, func(f *facts, s said) bool {
 		return f.sent(s, "MsgHeartbeat", -rounding) <= s.count && s.count <= f.sent(s, "MsgHeartbeat", rounding)
@@ -135,6 +145,17 @@ var claims = []claim{
 	form("messages of a stall", `FROM to UNTIL, NODE sent OTHER [\w, ]*no append`, func(f *facts, s said) bool {
 		return f.sent(s, "MsgApp", -rounding) == 0
 	}),
+}
+
+// diskFault returns the test of the claim that the disk of a node had got a fault of one of some kinds.
+func diskFault(kinds ...string) func(*facts, said) bool {
+	return func(f *facts, s said) bool {
+		return slices.ContainsFunc(f.faults, func(step histories.FaultInterval) bool {
+			began := step.First(histories.TookEffect)
+			return began.Happened() && began.Time <= s.to && began.Fault.Name == "disk" &&
+				slices.Contains(began.Fault.Nodes, s.node) && slices.Contains(kinds, began.Fault.Params["kind"])
+		})
+	}
 }
 
 // sent counts the messages of a type from one node of a sentence to the other, in its period with a margin.

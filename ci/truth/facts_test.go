@@ -3,12 +3,15 @@ package truth
 import (
 	"context"
 	"slices"
+	"sort"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -18,6 +21,7 @@ type facts struct {
 	events   map[string][]traced // by node
 	messages []peerlog.Message
 	history  []histories.Event
+	faults   []histories.FaultInterval
 	// until is the time of the last traced event. The hooks of a library can end their traces early.
 	until time.Duration
 }
@@ -39,6 +43,7 @@ const (
 
 func readFacts(ctx context.Context, r *reports.Run) (*facts, error) {
 	f := &facts{nodes: r.Nodes, events: make(map[string][]traced), history: r.History}
+	f.faults = histories.FaultIntervals(r.History)
 	_, f.messages = peerlog.Load(r.Dir)
 	for node, path := range r.Traces {
 		err := invariants.Read(ctx, path, node, func(e invariants.Event) {
@@ -109,21 +114,42 @@ func (f *facts) appliedBy(node string, at time.Duration) (index uint64) {
 	return index
 }
 
+// cutAt returns the links that the nemesis had cut after the event at a position of the history. A simulation cuts and
+// restores them at once.
+func (f *facts) cutAt(position int) (links []string) {
+	for _, step := range f.faults {
+		began, healed := step.First(histories.TookEffect), step.First(histories.Healed)
+		if began.Happened() && began.Position <= position && (!healed.Happened() || position < healed.Position) {
+			links = append(links, began.Fault.Cut...)
+		}
+	}
+	return sorted(lists.Filter(links, func(link string) bool { return !strings.Contains(link, "client") }))
+}
+
+// hasProbedLinks reports whether a check had cut links without the nemesis by some time, which [facts.cutAt] omits.
+func (f *facts) hasProbedLinks(until time.Duration) bool {
+	requests := evidence.Observations(f.history, evidence.RequestEvent, evidence.IsolationRequested,
+		evidence.MutingRequested)
+	return len(requests) > 0 && requests[0].Time <= until
+}
+
+// cutsIn returns each set of links that was cut at some moment of a period.
+func (f *facts) cutsIn(from, to time.Duration) (cuts [][]string) {
+	first := sort.Search(len(f.history), func(i int) bool { return f.history[i].Time >= from })
+	cuts = append(cuts, f.cutAt(first-1))
+	for i := first; i < len(f.history) && f.history[i].Time <= to; i++ {
+		if f.history[i].Fault != nil {
+			cuts = append(cuts, f.cutAt(i))
+		}
+	}
+	return cuts
+}
+
 // cutsAtAnswers returns the cut links at each answer that a node gave at a time. It follows the order of the history.
 func (f *facts) cutsAtAnswers(node string, at time.Duration) (cuts [][]string) {
-	active := make(map[int][]string)
-	for _, e := range f.history {
-		switch {
-		case e.Fault != nil && e.Fault.Phase == histories.TookEffect:
-			active[e.Fault.ID] = e.Fault.Cut
-		case e.Fault != nil && (e.Fault.Phase == histories.Heal || e.Fault.Phase == histories.Healed):
-			delete(active, e.Fault.ID)
-		case e.Process >= 0 && e.Type != histories.Invoke && e.Node == node && e.Time == at:
-			var links []string
-			for _, cut := range active {
-				links = append(links, cut...)
-			}
-			cuts = append(cuts, sorted(links))
+	for i, e := range f.history {
+		if e.Process >= 0 && e.Type != histories.Invoke && e.Node == node && e.Time == at {
+			cuts = append(cuts, f.cutAt(i))
 		}
 	}
 	return cuts

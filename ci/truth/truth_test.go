@@ -1,6 +1,7 @@
 // Package truth compares what reports say with what has happened. In virtual time the traces and the messages of the
 // nodes show that exactly. The tests hide them from the report, read its sentences as a person would, and check each
-// claim against the hidden files. They do that again with the traces visible, and with slow and with stale statuses.
+// claim against the hidden files. They do that again with the traces visible, with slow and with stale statuses, and
+// with partitions that change slowly or flap.
 //
 // When somebody finds a false statement, add its form to claims until a test here fails, and only then mend it.
 package truth
@@ -64,6 +65,15 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 		plan.Nemesis = []string{"kill", "partition", "pause", "remove"}
 		simulate(plan, harness.RunOptions{})
 	}
+	var disks schedule.Schedule
+	for i, kind := range []string{"stall", "slow", "short"} {
+		disks.Steps = append(disks.Steps, schedule.Step{
+			At: time.Duration(2*i+1) * time.Second, Duration: time.Second, Fault: "disk", Target: "n" + strconv.Itoa(i+1),
+			Params: map[string]string{"kind": kind},
+		})
+	}
+	plan.Nemesis, plan.TimeLimit = harness.DefaultPlan().Nemesis, 7*time.Second
+	simulate(plan, harness.RunOptions{Faults: &disks})
 	return runs
 }
 
@@ -71,12 +81,15 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 	testenv.Slow(t)
 	a := newAudit()
 	for _, run := range fewRuns(t, []string{"new-leader-read", "vote-for-complete-log", "snapshot-is-complete"}, 2) {
-		if err := cmp.Or(a.add(t.Context(), run, "", ""), a.addWithLostWrite(t.Context(), run)); err != nil {
+		if err := cmp.Or(a.add(t.Context(), run, "", ""), a.addVariants(t.Context(), run)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	a.report(t)
-	for _, kind := range []string{"leader of a term", "restart", "written snapshot", "order of equal times"} {
+	for _, kind := range []string{
+		"leader of a term", "restart", "written snapshot", "order of equal times", "links in a panel", "open links",
+		"fault of a disk", "silence of a node", "readers in a proof",
+	} {
 		if a.checked[kind] == 0 {
 			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)
 		}

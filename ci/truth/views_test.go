@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
@@ -19,15 +18,19 @@ type view struct {
 	hasTraces bool
 	// isFresh is true if each status shows its node as it is at the time of the poll.
 	isFresh bool
-	// statuses changes the polls of a history. It may be nil.
-	statuses func([]histories.Event) []histories.Event
+	// hasExactLinks is true if the history shows when each link was cut.
+	hasExactLinks bool
+	// records changes what a history has recorded of the run. It may be nil.
+	records func([]histories.Event) []histories.Event
 }
 
 var views = []view{
-	{name: "black box", isFresh: true},
-	{name: "traces", hasTraces: true, isFresh: true},
-	{name: "slow statuses", statuses: slowly},
-	{name: "stale statuses", statuses: stalely},
+	{name: "black box", isFresh: true, hasExactLinks: true},
+	{name: "traces", hasTraces: true, isFresh: true, hasExactLinks: true},
+	{name: "slow statuses", hasExactLinks: true, records: slowly},
+	{name: "stale statuses", hasExactLinks: true, records: stalely},
+	{name: "slow partitions", records: withSlowPartitions},
+	{name: "flapping partitions", records: withFlappingPartitions},
 }
 
 // of returns the run as it would be with only what the view shows.
@@ -38,8 +41,8 @@ func (v view) of(ctx context.Context, whole *reports.Run) *reports.Run {
 	r := *whole
 	r.Traces = nil
 	r.Dir = "" // The directory has the messages.
-	if v.statuses != nil {
-		r.History = v.statuses(r.History)
+	if v.records != nil {
+		r.History = v.records(r.History)
 	}
 	r.Results = slices.DeleteFunc(slices.Clone(r.Results), func(result checkers.Result) bool {
 		switch result.Evidence.(type) {
@@ -105,6 +108,40 @@ func stalely(history []histories.Event) (stale []histories.Event) {
 	return inOrder(stale)
 }
 
+// withSlowPartitions records each partition as a real network would. Its links change at an unknown time between the
+// request and the proof of that change.
+func withSlowPartitions(history []histories.Event) []histories.Event {
+	const margin = 300 * time.Millisecond
+	history = slices.Clone(history)
+	for _, step := range histories.FaultIntervals(history) {
+		began, healing := step.First(histories.TookEffect), step.First(histories.Heal)
+		if !began.Happened() || step.Fault.Name != "partition" {
+			continue
+		}
+		inward := min(margin, (healing.Time-began.Time)/3)
+		shifts := map[histories.Phase]time.Duration{
+			histories.Inject: -margin, histories.TookEffect: inward, histories.Heal: -inward, histories.Healed: margin,
+		}
+		for _, e := range step.Events {
+			history[e.Position].Time = max(0, e.Time+shifts[e.Fault.Phase])
+		}
+	}
+	slices.SortStableFunc(history, func(a, b histories.Event) int { return cmp.Compare(a.Time, b.Time) })
+	return history
+}
+
+// withFlappingPartitions records each partition like one that flaps, of which a history does not have the links.
+func withFlappingPartitions(history []histories.Event) []histories.Event {
+	history = slices.Clone(history)
+	for i, e := range history {
+		if e.Fault != nil {
+			history[i].Fault = new(*e.Fault)
+			history[i].Fault.Cut = nil
+		}
+	}
+	return history
+}
+
 func isPoll(e *histories.Event) bool { return e.Status != nil && e.F != histories.Exited }
 
 // inOrder sorts a history whose polls were moved, and drops those after its end. A poll gets the index of the event
@@ -120,29 +157,4 @@ func inOrder(history []histories.Event) []histories.Event {
 		}
 	}
 	return history
-}
-
-// addWithLostWrite checks the reports that a valid run of a script would get if its first reads had missed their
-// writes. That gives the stories and the causes of wrong answers without the build of a mutant.
-func (a *audit) addWithLostWrite(ctx context.Context, valid *reports.Run) error {
-	const variants = 4
-	made := 0
-	for i, e := range valid.History {
-		if e.F != "read" || e.Type != histories.OK || e.Value.IsNil() || made == variants {
-			continue
-		}
-		made++
-		r := *valid
-		r.History = slices.Clone(r.History)
-		r.History[i].Value = histories.Nil
-		r.History[i].Revision = 0
-		checker := &linearizability.Checker{Object: linearizability.Register}
-		r.Results = checkers.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: r.History}, []checkers.Checker{checker})
-		r.Verdict = string(checkers.Overall(r.Results))
-		r.Title, r.Kind = reports.TitleOf(&r)
-		if err := a.add(ctx, &r, "", ""); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -60,7 +60,7 @@ func SituationOf(run *Run, from, to time.Duration) *Situation {
 				claim = e.Node + histories.InTerm(" in term %d", e.Status.Term)
 			}
 			if claim != "" && claim != leads[e.Node] && e.Time >= from {
-				s.Leaders = append(s.Leaders, claim+", first seen at "+Clock(e.Time))
+				s.Leaders = append(s.Leaders, claim+", seen at "+Clock(e.Time))
 			}
 			leads[e.Node] = claim
 		}

@@ -28,7 +28,7 @@ func TestASituationHasTheFaultsAndLeadersOfItsTime(t *testing.T) {
 		from, to        time.Duration
 		faults, leaders []string
 	}{
-		{5 * s, 7 * s, []string{"pause n1 (from 4.000 s to 7.000 s)"}, []string{"n2 in term 3", "n3 in term 4, first seen at 6.000 s"}},
+		{5 * s, 7 * s, []string{"pause n1 (from 4.000 s to 7.000 s)"}, []string{"n2 in term 3", "n3 in term 4, seen at 6.000 s"}},
 		{4500 * time.Millisecond, 5 * s, []string{"pause n1 (from 4.000 s on)"}, []string{"n2 in term 3"}},
 		{1500 * time.Millisecond, 2500 * time.Millisecond, []string{"kill n1 (from 1.000 s to 2.000 s)"}, []string{"n1 in term 2"}},
 		{0, 500 * time.Millisecond, nil, nil},

@@ -204,9 +204,15 @@ func (e *LivenessEvidence) findings(run *Run) []Finding {
 	if slices.ContainsFunc(e.Silent, func(node string) bool { return e.Answered[node] > e.Bound }) {
 		stall.SteadyFrom, stall.SteadyTo = stall.From, stall.To // A node has recovered, but too late.
 	}
-	symptom := Symptom{
-		Name: "No recovery", Place: " on " + lists.And(e.Silent), RunKind: "no-recovery", Stall: stall,
-		LastStep: fmt.Sprintf("No operation succeeds at %s within %s of the last fault", lists.And(e.Silent), e.Bound),
+	symptom := Symptom{Name: "No recovery", Place: " on " + lists.And(e.Silent), RunKind: "no-recovery", Stall: stall}
+	unserved := lists.Filter(e.Silent, func(node string) bool {
+		after, hasServed := e.Answered[node]
+		return !hasServed || after > e.Bound
+	})
+	symptom.LastStep = fmt.Sprintf("No operation succeeds at %s within %s after %s", lists.And(unserved), e.Bound,
+		Clock(e.HealedAt))
+	if len(unserved) == 0 {
+		symptom.LastStep = "The final reads at " + lists.And(e.Silent) + " do not succeed"
 	}
 	return lists.Map(e.Silent, func(node string) Finding {
 		return Finding{

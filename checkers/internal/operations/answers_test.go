@@ -18,7 +18,7 @@ func TestANodeThatAnswersIsNotCalledSilent(t *testing.T) {
 		liveness, errors check.Verdict
 		says             string
 	}{
-		"no answer":   {"context deadline exceeded", false, check.Invalid, check.Valid, "n1 did not answer within 10s"},
+		"no answer":   {"context deadline exceeded", false, check.Invalid, check.Valid, "n1 served no operation within 10s"},
 		"an error":    {"500 Internal Server Error: 7", false, check.Invalid, check.Valid, "only with errors for 10s after the last heal (the last error of n1: \"500"},
 		"its timeout": {"504 Gateway Timeout", false, check.Invalid, check.Valid, "n1 answered only with errors"},
 		"too long":    {"the answer was cut off", true, check.Unknown, check.Unknown, "the answers of n1 to the final reads were too long"},
@@ -50,7 +50,7 @@ func TestAnErrorCountsForTheNodeThatReturnedIt(t *testing.T) {
 	}
 	run := &check.Run{Nodes: []string{"n1", "n2"}, History: l.Events}
 	got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
-	if !strings.Contains(got, "n1 did not answer") || !strings.Contains(got, "n2 answered only with errors") {
+	if !strings.Contains(got, "n1 served no operation") || !strings.Contains(got, "n2 answered only with errors") {
 		t.Error(got)
 	}
 }

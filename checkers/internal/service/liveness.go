@@ -70,6 +70,7 @@ func (l *Liveness) check(run *check.Run) check.Result {
 	if why != "" {
 		return check.Result{Verdict: check.Unknown, Summary: why, Evidence: evidence}
 	}
+	since := originOf(run.History)
 	var slow, undecided, relapsed, mute []string
 	var findings []check.Finding
 	lastErrors := make(map[string]string) // This has only the nodes that answered with errors.
@@ -96,7 +97,7 @@ func (l *Liveness) check(run *check.Run) check.Result {
 		case r.answered && !reads.answered && reads.timeUntil(reads.openUntil) >= l.patience():
 			relapsed = append(relapsed, node)
 			lastErrors[node] = reads.errorAnswer
-			accuse(reads, l.describeRelapsed(lastErrors, node)[0])
+			accuse(reads, l.describeRelapsed(since, lastErrors, node)[0])
 		case r.answered && slices.Contains(pending, node) && 2*len(pending) < len(run.Nodes):
 			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
 		case r.answered && isPrompt:
@@ -104,39 +105,51 @@ func (l *Liveness) check(run *check.Run) check.Result {
 			undecided = append(undecided, fmt.Sprintf("%s received no operation", node))
 		case given < l.patience() && r.answered:
 			undecided = append(undecided,
-				fmt.Sprintf("%s answered %s after the last heal, but did not receive operations for that long", node,
-					check.Seconds(r.answeredAt-healed)))
+				fmt.Sprintf("%s answered %s after %s, but did not receive operations for that long", node,
+					check.Seconds(r.answeredAt-healed), since))
 		case given < l.patience():
 			undecided = append(undecided, fmt.Sprintf("%s did not serve, but received operations for only %s", node,
 				check.Seconds(given)))
 		case r.answered:
-			text := fmt.Sprintf("%s answered only %s after the last heal; the limit is %s", node,
-				check.Seconds(r.answeredAt-healed), l.Bound)
+			text := fmt.Sprintf("%s served only %s after %s; the limit is %s", node,
+				check.Seconds(r.answeredAt-healed), since, l.Bound)
 			slow = append(slow, text)
 			accuse(r, text)
 		default:
 			mute = append(mute, node)
 			lastErrors[node] = r.errorAnswer
-			accuse(r, l.describeMute(lastErrors, node)[0])
+			accuse(r, l.describeMute(since, lastErrors, node)[0])
 		}
 	}
-	slow = slices.Concat(slow, l.describeMute(lastErrors, mute...), l.describeRelapsed(lastErrors, relapsed...))
-	result := judgeRecovery(evidence, slow, undecided)
+	slow = slices.Concat(slow, l.describeMute(since, lastErrors, mute...),
+		l.describeRelapsed(since, lastErrors, relapsed...))
+	result := judgeRecovery(evidence, since, slow, undecided)
 	return excuses.ApplyExcuses(run, result.WithFindings(check.ListedIn(evidence, findings)...))
 }
 
-func (l *Liveness) describeMute(lastErrors map[string]string, nodes ...string) []string {
-	return l.describeUnserved(nodes, lastErrors, "%s did not answer within %s of the last heal",
-		"%s answered only with errors for %s after the last heal")
+// originOf names the time that [windows.LastHeal] returns.
+func originOf(history []histories.Event) string {
+	isHeal := func(e histories.Event) bool {
+		return e.Fault != nil && (e.Fault.Phase == histories.Healed || e.Fault.Phase == histories.Stuck)
+	}
+	if slices.ContainsFunc(history, isHeal) {
+		return "the last heal"
+	}
+	return "the start of the final reads"
 }
 
-func (l *Liveness) describeRelapsed(lastErrors map[string]string, nodes ...string) []string {
-	return l.describeUnserved(nodes, lastErrors, "%s answered after the last heal, but then no final read within %s",
-		"%s served after the last heal, but then answered the final reads only with errors for %s")
+func (l *Liveness) describeMute(since string, lastErrors map[string]string, nodes ...string) []string {
+	return l.describeUnserved(nodes, lastErrors, "%s served no operation within %s of "+since,
+		"%s answered only with errors for %s after "+since)
 }
 
-// describeUnserved describes the nodes that were silent apart from those that answered with errors. Both formats take
-// the nodes and the bound.
+func (l *Liveness) describeRelapsed(since string, lastErrors map[string]string, nodes ...string) []string {
+	return l.describeUnserved(nodes, lastErrors, "%s served after "+since+", but then no final read within %s",
+		"%s served after "+since+", but then answered the final reads only with errors for %s")
+}
+
+// describeUnserved describes the nodes that answered with errors apart from the others, which need not have been
+// silent: they may have redirected their clients. Both formats take the nodes and the bound.
 func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string, ifSilent, ifErrors string) []string {
 	var silent, failing, sentences []string
 	for _, node := range nodes {
@@ -159,7 +172,7 @@ func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string
 // httpErrorStatus matches the status line of an answer, such as "504 Gateway Timeout", which is no lost connection.
 var httpErrorStatus = lazy.Compile(`\b[45]\d\d [A-Z]`)
 
-func judgeRecovery(e *check.LivenessEvidence, slow, undecided []string) check.Result {
+func judgeRecovery(e *check.LivenessEvidence, since string, slow, undecided []string) check.Result {
 	result := check.Result{Evidence: e}
 	switch {
 	case len(slow) > 0:
@@ -172,7 +185,7 @@ func judgeRecovery(e *check.LivenessEvidence, slow, undecided []string) check.Re
 			longest = max(longest, after)
 		}
 		result.Verdict = check.Valid
-		result.Summary = fmt.Sprintf("every node answered within %s of the last heal", check.Seconds(longest))
+		result.Summary = fmt.Sprintf("every node answered within %s of %s", check.Seconds(longest), since)
 	}
 	return result
 }

@@ -41,7 +41,7 @@ func TestLiveness(t *testing.T) {
 			l.Asks("n2", 4, 5, histories.OK, true)
 			l.Asks("n3", 4, 9, histories.Fail, true)
 			l.Asks("n3", 9, 14, histories.Info, true)
-		}, check.Invalid, "n3 answered after the last heal, but then no final read within 10s"},
+		}, check.Invalid, "n3 served after the last heal, but then no final read within 10s"},
 		"the final reads end early": {func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Healed, "n1")
 			for _, node := range []string{"n1", "n2", "n3"} {
@@ -62,7 +62,7 @@ func TestLiveness(t *testing.T) {
 			l.Asks("n2", 2, 3, histories.OK, true)
 			l.Asks("n3", 2, 22, histories.Fail, true)
 			l.Events[len(l.Events)-1].Node = "n1"
-		}, check.Invalid, "n3 did not answer"},
+		}, check.Invalid, "n3 served no operation"},
 		"one never answers": {func(l *checktest.Timeline) {
 			l.Asks("n3", 0, 1, histories.OK, false)
 			l.Fault(1, 1, histories.Inject, "n1")
@@ -72,19 +72,19 @@ func TestLiveness(t *testing.T) {
 			for at := 7.0; at < 17; at += 2 {
 				l.Asks("n3", at, at+2, histories.Info, true)
 			}
-		}, check.Invalid, "n3 did not answer within 10s of the last heal"},
+		}, check.Invalid, "n3 served no operation within 10s of the last heal"},
 		"one refuses all the time": {func(l *checktest.Timeline) {
 			l.Asks("n1", 5, 6, histories.OK, true)
 			l.Asks("n2", 6, 7, histories.OK, true)
 			for at := 7.0; at < 17; at++ {
 				l.Asks("n3", at, at+1, histories.Fail, true)
 			}
-		}, check.Invalid, "n3 did not answer"},
+		}, check.Invalid, "n3 served no operation"},
 		"one answers too late": {func(l *checktest.Timeline) {
 			l.Asks("n1", 5, 6, histories.OK, true)
 			l.Asks("n2", 6, 7, histories.OK, true)
 			l.Asks("n3", 7, 18, histories.OK, true)
-		}, check.Invalid, "n3 answered only 13.0 s after the last heal"},
+		}, check.Invalid, "n3 served only 13.0 s after the start of the final reads"},
 		"one is asked late and answers": {func(l *checktest.Timeline) {
 			l.Asks("n1", 5, 6, histories.OK, true)
 			l.Asks("n2", 6, 7, histories.OK, true)
@@ -95,7 +95,7 @@ func TestLiveness(t *testing.T) {
 			l.Asks("n2", 6, 7, histories.OK, true)
 			l.Asks("n3", 7, 8, histories.Fail, true)
 			l.Asks("n3", 30, 31, histories.OK, true)
-		}, check.Unknown, "n3 answered 26.0 s after the last heal"},
+		}, check.Unknown, "n3 answered 26.0 s after the start"},
 		"the run ends early": {func(l *checktest.Timeline) {
 			l.Asks("n1", 5, 6, histories.OK, true)
 			l.Asks("n2", 6, 7, histories.OK, true)
@@ -154,7 +154,7 @@ func TestLiveness(t *testing.T) {
 			l.Asks("n1", 5, 6, histories.OK, true)
 			l.Asks("n2", 6, 7, histories.OK, true)
 			l.Asks("n3", 7, 20, histories.Info, true)
-		}, check.Invalid, "n3 did not answer"},
+		}, check.Invalid, "n3 served no operation"},
 		"stuck at first, healed later, silent": {func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n3")
 			l.Fault(4, 1, histories.Stuck, "n3")
@@ -162,7 +162,7 @@ func TestLiveness(t *testing.T) {
 			l.Asks("n1", 5, 6, histories.OK, true)
 			l.Asks("n2", 6, 7, histories.OK, true)
 			l.Asks("n3", 7, 20, histories.Info, true)
-		}, check.Invalid, "n3 did not answer"},
+		}, check.Invalid, "n3 served no operation"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var l checktest.Timeline

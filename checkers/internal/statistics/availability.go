@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -157,6 +158,9 @@ func describeAvailability(e *check.AvailabilityEvidence) string {
 		if slowest.AfterHit >= 0 {
 			parts = append(parts, fmt.Sprintf("slowest recovery %s (fault %d, %s)", words.Duration(slowest.AfterHit),
 				slowest.ID, histories.FaultTitle(slowest.Fault)))
+		}
+		if open := lists.Filter(e.Recoveries, func(r check.Recovery) bool { return r.AfterHit < 0 }); len(open) > 0 {
+			parts = append(parts, "the workload ended before a recovery from "+words.Plural(len(open), "fault"))
 		}
 	}
 	return strings.Join(parts, "; ")

@@ -44,7 +44,7 @@ func describeSides(sides [][]string) string {
 	joined := lists.Filter(sides, func(side []string) bool { return len(side) > 1 })
 	switch {
 	case len(sides) <= 1:
-		return "all nodes are connected"
+		return "no link between nodes is cut"
 	case len(joined) == 0:
 		return "all links are cut"
 	case len(joined) == 1 && len(alone) == 1:

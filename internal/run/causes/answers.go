@@ -78,13 +78,13 @@ func (r *Run) failedWrite() Cause {
 		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite, Node: write.Node,
 	}
 	denied, returned := statement.Answer(write), statement.Answer(v.Core[reader])
-	said := statement.New(denied, checkers.NodeOf(write), fmt.Sprintf("said that the write of %d had failed", value))
-	c = c.saying(said.And(returned, ", but "+checkers.NodeOf(v.Core[reader])+" returned that value"))
+	said := statement.New(denied, fmt.Sprint("the write of ", value), "ended with a definite failure"+checkers.On(write))
+	c = c.saying(said.And(returned, ", but an operation"+checkers.On(v.Core[reader])+" found that value"))
 	switch redirects := r.redirectsOf(write); {
 	case len(redirects) > 0:
 		describe := func(a histories.Attempt) string { return fmt.Sprintf("%s (%.80s)", a.Node, a.Error) }
 		c = c.saying(statement.New(denied, "Before that failure, the write",
-			"was redirected by "+lists.And(lists.Map(redirects, describe))))
+			"was turned away by "+lists.And(lists.Map(redirects, describe))))
 		c.Node = ""
 		c.suspect = redirects[0].Node
 		c.Certainty = "likely: no other operation wrote that value, but any node that received it may have executed it"
@@ -159,10 +159,9 @@ func (r *Run) minorityWrite() Cause {
 		mayLeadInProof := i < len(inProof) && role != "follower"
 		gaveWrongAnswer := alone && op.Node == wrong.Node
 		if role == "leader" || mayLeadInProof || gaveWrongAnswer {
-			said := statement.New(statement.Answer(op), op.Node, "acknowledged a write without a majority: it was cut off "+
-				"from most nodes when it answered the "+op.F).Dated()
+			said := statement.New(statement.Answer(op), op.Node, "acknowledged a write"+cutOff+",").Dated()
 			if i >= len(inProof) {
-				said = said.And(statement.Answer(op), ", which is not part of the proof")
+				said = said.And(statement.Answer(op), ", but that write is not part of the proof")
 			}
 			return Cause{
 				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
@@ -207,10 +206,11 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 		return Cause{}
 	}
 	c := Cause{At: op.Return, Mechanism: evidence.UnconfirmedRead, Node: op.Node}
-	c = c.in(part("whether a node confirms a read with a majority before it answers", reads))
+	c = c.in(part("whether a node confirms a read with a majority before it answers, or else whether its lease ends "+
+		"before another node can be elected, also after a transfer or a restart", reads))
 	if r.Timeline.HasClockFault(op.Node, op.Call) {
 		c.Mechanism = evidence.ClockLease
-		c.LookAt += ", and, since its clock was changed, whether a lease uses a monotonic clock"
+		c.LookAt += ", and, since its clock was changed, whether that lease uses a monotonic clock"
 	}
 	answer := statement.Answer(op)
 	w, hasWrite := r.Timeline.DecisiveWrite(r.Violations[0])
@@ -218,21 +218,22 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 		stop := r.Timeline.StopAt(op.Node, w.Shown.Return)
 		if stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused {
 			c.Certainty = "likely: a paused leader does not notice that it is replaced"
-			c.LookAt += ", and whether its lease can outlast a pause"
+			c.LookAt += ", and whether that lease can outlast a pause"
 			paused, _ := stop.Records()
-			return c.saying(missedWrite(w), statement.New(paused, op.Node, "was paused at that time"))
+			meanwhile := statement.New(paused, op.Node, "was paused at the time of the earlier answer")
+			return c.saying(missedWrite(w), meanwhile)
 		}
 	}
 	if successor, found := r.successorOf(op); found {
 		c.Certainty = "likely: the roles are from polls of the nodes' status"
-		said := statement.New(answer, op.Node, "answered a read").Dated()
+		said := statement.New(answer, op.Node, "answered a "+op.F).Dated()
 		return c.saying(said, r.lastStatus(op.Node, op.Call), successor.AsNewLeader("was").Dated())
 	}
 	if !r.isolated(op) {
 		return Cause{}
 	}
 	c.Certainty = "likely: the partition was active for the whole operation"
-	return c.saying(statement.New(answer, op.Node, "answered a read while it was cut off from most nodes"))
+	return c.saying(statement.New(answer, op.Node, "answered a "+op.F+cutOff))
 }
 
 // successorOf returns the poll of a leader of a later term, if the node of a read had last claimed to lead.
@@ -341,7 +342,7 @@ func (r *Run) wrongResult() Cause {
 	case r.tracesAreCorrect():
 		c.Certainty = "possible: the nodes' traces violate none of Raft's invariants"
 	case r.calm():
-		c.Certainty = "possible: no fault was active, and no node had restarted"
+		c.Certainty = "possible: no fault was active during the proof, and none had ended a process"
 	default:
 		return Cause{}
 	}
@@ -369,11 +370,7 @@ func (r *Run) retried() bool {
 // and throughout its proof no fault was active and one leader led.
 func (r *Run) calm() bool {
 	v := r.Violations[0]
-	from := v.At
-	for _, op := range v.Core {
-		from = min(from, op.Call)
-	}
-	s := checkers.SituationOf(&checkers.Run{History: r.History}, from, v.At)
+	s := checkers.SituationOf(&checkers.Run{History: r.History}, v.Finding().From, v.At)
 	return len(s.Leaders) == 1 && len(s.Faults) == 0 && !r.restarted("", v.At)
 }
 

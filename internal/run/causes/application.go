@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/statement"
@@ -65,10 +66,7 @@ func noted(e *histories.Event) statement.Statement {
 
 // canExplain reports whether the run has violations of a class, and no wrong answer that precedes an event.
 func (r *Run) canExplain(e *histories.Event, class checkers.Class) bool {
-	var findings []checkers.Finding
-	for _, result := range r.Results {
-		findings = append(findings, result.Findings()...)
-	}
+	findings := slices.Concat(lists.Map(r.Results, checkers.Result.Findings)...)
 	isEarlier := func(f checkers.Finding) bool {
 		return f.Excuse == nil && f.Class == checkers.ClassSafety && f.To < e.Since
 	}
@@ -96,7 +94,7 @@ func (r *Run) crashInApplication(end checkers.ProcessEnd, checker string) Cause 
 	}
 	c.Origin = restore
 	c.said = nil
-	c = c.saying(reported(restore.Node+" crashed on a state that came from a snapshot, and no node crashed without one"),
+	c = c.saying(reported(restore.Node+" crashed after signs of a snapshot, and no node crashed without any"),
 		restore.Statement())
 	c.Certainty = "likely: all nodes apply the same entries, so the restored state makes the difference"
 	lookAt := "what Snapshot and Persist save, and whether Restore"

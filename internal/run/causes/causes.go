@@ -244,8 +244,7 @@ func (r *Run) causeIn(f checkers.Finding) Cause {
 	case v != nil:
 		text := fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation)
 		return Cause{
-			Certainty: f.Certainty + ", and the earliest finding about a node",
-			At:        r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
+			Certainty: f.Certainty, At: r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
 		}.saying(reported(text)).in(r.placeOf(f, *v, r.TimeOf(*v)))
 	case f.Leaders != nil:
 		return r.twoLeaders(f)
@@ -294,21 +293,18 @@ func (r *Run) twoLeaders(f checkers.Finding) Cause {
 // withVotes completes the cause of two leaders by whether a voter can have forgotten its vote. That takes a restart
 // after the first election began.
 func (r *Run) withVotes(c Cause, first, second timeline.Election) Cause {
-	from := max(first.At-timeline.PollDelay, 0)
-	crashes := r.Timeline.Crashes(from, second.At)
+	crashes := r.Timeline.Crashes(max(first.At-timeline.PollDelay, 0), second.At)
 	c = c.saying(first.Seen.AsNewLeader("was").Dated(), second.Seen.AsNewLeader("was").Dated())
 	for _, crash := range slices.Backward(crashes) {
 		c.Mechanism = evidence.ForgottenVote
 		if !slices.ContainsFunc(crashes, func(other timeline.Crash) bool { return other.Node != crash.Node }) {
 			c.suspect = crash.Node
 		}
-		c = c.saying(crashed(crash))
+		c = c.saying(crash.Statement())
 		return c.in(part("whether the vote and the term are synced before a node answers, and restored at a start",
 			consensus, storage))
 	}
 	c.Mechanism = evidence.TwoLeaders
-	c = c.saying(statement.New(second.Seen.Record, "No fault", "had ended a process from "+checkers.Clock(from)+" to "+
-		checkers.Clock(second.At)))
 	return c.in(part("whether a candidate counts only votes of its current term, and a node votes once in a term",
 		consensus))
 }

@@ -54,7 +54,7 @@ func TestTheLikelyCause(t *testing.T) {
 			Results: append(exit(3, ""), invalid(&checkers.LeadersEvidence{Conflicts: []checkers.LeaderConflict{{Term: 2, Claims: []checkers.Leadership{{Node: "n1"}, {Node: "n2"}}}}})...),
 			History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 2)},
 		}, "n1 and n2 were leaders of the same term 2", "proven"},
-		"an old leader":  {Run{Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "was leader in term 2. n2 was first seen as the leader of term 3", "likely"},
+		"an old leader":  {Run{Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "was leader in term 2. n2 was seen as the leader of term 3", "likely"},
 		"the new leader": {Run{Violations: stale("n2"), History: events{status(1, "n1", "leader", 2), status(2, "n2", "leader", 3)}}, "", ""},
 		"an old leader that was killed": {Run{
 			Violations: stale("n1"), History: events{status(1, "n1", "leader", 2), killed, status(2, "n2", "leader", 3)},
@@ -70,7 +70,7 @@ func TestTheLikelyCause(t *testing.T) {
 		"endless elections": {Run{Results: silent, History: events{status(1, "n1", "candidate", 2), status(9, "n1", "candidate", 30)}}, "from 2 to 30", "possible"},
 		"no election":       {Run{Results: silent, History: events{status(1, "n1", "follower", 2)}}, "without a node that claimed to lead", "possible"},
 		"a leader that does not serve": {Run{Results: silent, History: events{status(1, "n1", "leader", 2), {Time: time.Second, Node: "n1", F: "write", Type: histories.OK}, {Time: 5 * time.Second, Node: "n1", F: "read", Error: "timeout"}}},
-			"n1 leader in term 2. Their last ok answers: write at 1.000 s. The most frequent error: read: timeout", "possible"},
+			"n1 leader in term 2. Their last ok answers by then were: write at 1.000 s. Their most frequent error in that time was: read: timeout", "possible"},
 		"correct traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{
 			{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{Nodes: []string{"n1"}}},
 		}}, "outside of elections", "possible"},
@@ -107,7 +107,7 @@ func TestAWriteWithoutAMajorityIsBlamedInsteadOfTheNodeThatMissedIt(t *testing.T
 			{Time: 2 * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.TookEffect, Cut: c.cut}},
 			{Time: c.healed * time.Second, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Heal}},
 		}}).Likely()
-		if strings.HasPrefix(got.Text, "n1 acknowledged a write without a majority") != c.blamed {
+		if strings.HasPrefix(got.Text, "n1 acknowledged a write while it was cut off") != c.blamed {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -183,7 +183,7 @@ func TestAnExitAfterTheViolationIsNotItsCause(t *testing.T) {
 	}{
 		"before":                 {run(9, "panic: nil map", "panic"), "n3: panic: nil map"},
 		"after":                  {run(11, "panic: nil map", "panic"), "n2 answered without a write"},
-		"after a stall":          {noService, "n1 as the leader, but nodes did not serve"},
+		"after a stall":          {noService, "ended with n1 as the leader."},
 		"after, of lost entries": {run(11, "panic: tocommit(9) is out of range", "panic"), "n2 answered without a write"},
 		"a race of unknown time": {run(11, "WARNING: DATA RACE", "data race"), "n3 logged: WARNING"},
 	} {

@@ -57,7 +57,7 @@ func (r *Run) differentStates() Cause {
 		groups = append(groups, strings.Join(nodes, " "))
 	}
 	slices.Sort(groups)
-	c := Cause{Certainty: "proven by the nodes' final states; the time is unknown", Checker: f.Checker, At: Untimed}
+	c := Cause{Certainty: "proven by the nodes' states; it is unknown since when", Checker: f.Checker, At: Untimed}
 	return c.saying(reported("the nodes have diverged in " + f.Difference.Part + ": " + strings.Join(groups, " | ")))
 }
 
@@ -83,7 +83,7 @@ func (r *Run) stall() Cause {
 	c.Mechanism = mechanism
 	hasNoLeader := mechanism == evidence.StalledElection || mechanism == evidence.UnlearnedTerm
 	if lacking := r.Timeline.Unreplicated(silent, from, c.At); len(lacking) > 0 && !hasNoLeader {
-		c = c.saying(statement.New(statement.Files(c.At), "No new entry", "reached the files of "+lists.And(lacking)))
+		c = c.saying(statement.New(statement.Files(c.At), "No new write", "was seen in the files of "+lists.And(lacking)))
 		c.Mechanism = evidence.StalledReplication
 		c = c.in(part(catchUp, replication, snapshot))
 	}
@@ -118,16 +118,17 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (statement.Sta
 		return said.Then(r.lastStatuses(silent, to))
 	}
 	elected := lists.Filter(r.Timeline.ElectionsIn(from, to), func(e timeline.Election) bool {
-		return slices.Contains(silent, e.Node) && e.Seen.Record.Exists()
+		_, seen := e.Seen.Record.Span()
+		return slices.Contains(silent, e.Node) && from < seen && seen <= to
 	})
 	leader = cmp.Or(leader, outsider)
 	const usualElections = 3
 	switch {
 	case len(elected) > usualElections:
 		// Timers, lost heartbeats and a log that is never repaired all look like this, so there is no advice.
-		return polls(fmt.Sprintf("showed %d new leaders", len(elected))), place{}, ""
+		return polls(fmt.Sprintf("showed at least %d elections", len(elected))), place{}, ""
 	case last > first+usualElections:
-		return polls(fmt.Sprintf("showed the term rise from %d to %d", first, last)),
+		return polls(fmt.Sprintf("showed the highest term of the connected nodes rise from %d to %d", first, last)),
 			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus),
 			evidence.StalledElection
 	case leader == "" && areTermsApart(after, silent):
@@ -138,17 +139,16 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (statement.Sta
 		// Nothing shows whether the nodes do not campaign, or reject each other.
 		return polls("ended without a node that claimed to lead"), place{}, evidence.StalledElection
 	case r.Timeline.IsIsolated(leader, from, to):
-		return polls("ended with " + leader + " as the leader, although it was cut off from most nodes"),
+		return polls("ended with " + leader + " as the leader, although it was cut off from a majority"),
 			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),
 			evidence.StalledElection
 	}
-	return polls("ended with " + leader + " as the leader, but nodes did not serve"), r.placeOfSilence(leader, silent),
-		evidence.StalledReplication
+	return polls("ended with " + leader + " as the leader"), r.placeOfSilence(leader, silent), evidence.StalledReplication
 }
 
 // lastStatuses states what some nodes had last told a poll at a time.
 func (r *Run) lastStatuses(nodes []string, at time.Duration) statement.Statement {
-	said := statement.New(statement.Finding(at), "Their last statuses", "were")
+	said := statement.New(statement.Finding(at), "The last statuses by then", "were")
 	joint := ": "
 	reports := r.Timeline.ReportsUntil(at)
 	for _, name := range nodes {
@@ -226,7 +226,7 @@ func (r *Run) lastSuccesses(nodes []string, until time.Duration) (said statement
 	}
 	for i, f := range slices.Sorted(maps.Keys(last)) {
 		if said = said.And(last[f], ", "+f); i == 0 {
-			said = statement.New(last[f], "Their last ok answers:", f)
+			said = statement.New(last[f], "Their last ok answers by then were:", f)
 		}
 		said = said.Dated()
 	}
@@ -243,7 +243,7 @@ func (r *Run) commonError(nodes []string, from, to time.Duration) (said statemen
 			text := e.F + ": " + e.Error
 			if count[text]++; count[text] > count[most] {
 				most = text
-				said = statement.New(statement.Event(e), "The most frequent error:", text)
+				said = statement.New(statement.Event(e), "Their most frequent error in that time was:", text)
 			}
 		}
 	}

@@ -40,7 +40,7 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 		if c.Origin = r.originAt(e); c.Origin != nil {
 			before = statement.New(c.Origin.Record, e.Node, e.Did).Dated()
 		}
-		if c.Origin != nil && c.Origin.Kind == timeline.MemberChange {
+		if c.Origin != nil && (c.Origin.Kind == timeline.MemberChange || c.Origin.Kind.IsSnapshot()) {
 			before = c.Origin.Statement()
 		}
 	}
@@ -101,8 +101,7 @@ func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault
 		return c
 	}
 	c.said = nil
-	exited := statement.New(statement.Finding(c.At), "It", "exited").Dated()
-	c = c.saying(c.Origin.Statement(), exited.And(exited.Record(), ", before it had served again"))
+	c = c.saying(c.Origin.Statement(), statement.New(statement.Finding(c.At), end.Node, "exited").Dated())
 	if c.LookAt != "" || c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
 		return c
 	}

@@ -60,12 +60,12 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if c.Text == "" {
 		return Cause{}
 	}
-	c.Certainty = "possible: the links and the polled roles suggest it, but the nodes' files were not observed"
+	c.Certainty = "possible: the history suggests it, but no file shows where the write was"
 	if w.IsFollowed {
 		said := storesOf(w).Then(c.statement())
 		c.said = nil
 		c = c.saying(said)
-		c.Certainty = "likely: the nodes' files were searched for the key, and their roles were polled"
+		c.Certainty = "likely: the nodes' files were searched for the key"
 	} else {
 		c.suspect = c.Node
 		c.Node = ""
@@ -79,13 +79,13 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	return c.in(mechanismPlaces[c.Mechanism])
 }
 
-// storesOf states who stored a write, and when.
+// storesOf states who stored the key of a write, and when. A read that goes through the log has that key too.
 func storesOf(w *timeline.Write) statement.Statement {
 	stores := w.Stores(w.Missed.Call)
 	if len(stores) == 0 {
-		return statement.New(statement.Files(w.Missed.Call), "No node", "was seen to store "+w.Name())
+		return statement.New(statement.Files(w.Missed.Call), "No node", "was seen to store the key of the write")
 	}
-	said := statement.New(stores[0].Record, stores[0].Node, "stored "+w.Name()).Dated()
+	said := statement.New(stores[0].Record, stores[0].Node, "stored the key of the write").Dated()
 	for _, store := range stores[1:] {
 		said = said.And(store.Record, ", and "+store.Node).Dated()
 	}
@@ -94,13 +94,9 @@ func storesOf(w *timeline.Write) statement.Statement {
 
 // answerOf states who showed that a write had taken effect. It has no term, because no poll shows that of an answer.
 func answerOf(w *timeline.Write) statement.Statement {
-	name := w.Name()
-	if w.IsFollowed { // an earlier sentence names it
-		name = "it"
-	}
-	did := "returned " + name + " to a read"
+	did := "returned " + w.Name() + " to a read"
 	if w.IsAcknowledged() {
-		did = "acknowledged " + name
+		did = "acknowledged " + w.Name()
 	}
 	return statement.New(statement.Answer(w.Shown), w.Shown.Node, did).Dated()
 }
@@ -110,15 +106,18 @@ func qualified(w *timeline.Write, clause string) statement.Statement {
 	return answerOf(w).And(statement.Answer(w.Shown), clause)
 }
 
+// cutOff is the clause for a node that [timeline.Timeline.IsIsolated]. Its messages may still pass in one direction.
+const cutOff = " while it was cut off from a majority"
+
 func tailOf(t timeline.Tail) statement.Statement {
-	return statement.New(t.Record, t.Node, "got writes that it never acknowledged while it was cut off, the first").Dated()
+	return statement.New(t.Record, t.Node, "got a write").Dated().And(t.Record, cutOff+", and never acknowledged it")
 }
 
 // prematureAnswer returns a cause if the write was not committed when a node acknowledged or returned it.
 func (r *Run) prematureAnswer(w *timeline.Write) Cause {
 	hadMajority := w.IsFollowed && r.Timeline.IsMajorityAt(timeline.NodesOf(w.Stores(w.Shown.Return)), w.Shown.Return)
 	if r.Timeline.IsIsolatedFrom(w.Leader, w.Op, w.Shown.Return) && !hadMajority {
-		return r.withoutMajority(w, qualified(w, ", although "+w.Leader+" could reach no majority"))
+		return r.withoutMajority(w, qualified(w, ", although "+w.Leader+" was cut off from a majority"))
 	}
 	rival, hasRival := w.Rival()
 	if !hasRival {
@@ -186,8 +185,8 @@ func (r *Run) lossAfterCommit(w *timeline.Write) Cause {
 		if len(r.Timeline.Elections) == 0 { // nothing reports roles, and a follower gets its entries from a leader
 			c = Cause{Mechanism: evidence.OutdatedLeader, At: w.Missed.Return, suspect: w.Missed.Node}
 		}
-		missed := statement.New(statement.Answer(w.Missed), w.Missed.Node, "answered without it").Dated()
-		missed = missed.And(statement.Files(w.Missed.Call), ", when it was not seen in its files")
+		missed := statement.New(statement.Answer(w.Missed), w.Missed.Node, "answered without the write").Dated()
+		missed = missed.And(statement.Files(w.Missed.Call), ", and was not seen to have its key then")
 		return r.unlessOvertaken(w, c.saying(answerOf(w), missed))
 	}
 	return r.notApplied(w)
@@ -231,9 +230,7 @@ func (r *Run) unlessOvertaken(w *timeline.Write, c Cause) Cause {
 			c = Cause{Mechanism: evidence.OldLeaderAccepted, At: w.Shown.Return}
 			c = c.saying(answerOf(w), r.lastStatus(w.Leader, w.Op.Call), e.Seen.AsNewLeader("was").Dated())
 			holders := timeline.NodesOf(w.Stores(w.Shown.Return))
-			if followers := lists.Filter(holders, func(node string) bool { return node != w.Leader }); len(followers) == 1 {
-				c.Node = followers[0]
-			}
+			c.Node = onlyOne(lists.Filter(holders, func(node string) bool { return node != w.Leader }))
 			return c
 		}
 	}
@@ -244,15 +241,16 @@ func (r *Run) unlessOvertaken(w *timeline.Write, c Cause) Cause {
 // buffer.
 func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 	for _, crash := range r.Timeline.Crashes(w.Op.Call, w.Missed.Call) {
-		if slices.Contains(holders, crash.Node) || !r.Timeline.Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
+		hasStored := slices.Contains(append(timeline.NodesOf(w.Stores(crash.At)), holders...), crash.Node)
+		if hasStored || !r.Timeline.Reaches(w.Leader, crash.Node, w.Op.Call, w.Shown.Return) {
 			continue
 		}
 		c := Cause{Mechanism: evidence.LostAtRestart, At: crash.At, suspect: crash.Node}
 		if crash.LosesPower {
 			c.Mechanism = evidence.Unsynced
 		}
-		unseen := statement.New(statement.Files(crash.At), crash.Node, "could have received it, but was not seen to store it")
-		return c.saying(answerOf(w), unseen, crashed(crash))
+		unseen := statement.New(statement.Files(crash.At), crash.Node, "was not seen to store it before its crash")
+		return c.saying(answerOf(w), unseen, crash.Statement())
 	}
 	if r.Timeline.OriginOf(w.Missed.Node, w.Op.Call, w.Missed.Return) != nil && len(w.ReturnedLater()) > 0 {
 		return Cause{} // a snapshot may have hidden the key before a look at the files found it
@@ -262,7 +260,7 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 		return slices.Contains(holders, node) || r.mayHaveCompacted(node, w, w.Missed.Call)
 	})
 	if !r.Timeline.IsMajorityAt(mayHold, w.Shown.Return) {
-		return r.withoutMajority(w, qualified(w, ", although no majority was seen to store it"))
+		return r.withoutMajority(w, qualified(w, ", although no majority was seen to have stored it by then"))
 	}
 	successor, found := w.Successor()
 	if !found || slices.Contains(mayHold, successor.Node) {
@@ -281,13 +279,6 @@ func (r *Run) mayHaveCompacted(node string, w *timeline.Write, until time.Durati
 		slices.ContainsFunc(r.Timeline.ChangesOf(node, until), compacts)
 }
 
-func crashed(crash timeline.Crash) statement.Statement {
-	if crash.LosesPower {
-		return statement.New(crash.Record, crash.Node, "had a power failure").Dated()
-	}
-	return statement.New(crash.Record, crash.Node, "was stopped by a fault").Dated()
-}
-
 // lossOf returns the cause for a node that had a committed write, and no longer has it.
 func lossOf(w *timeline.Write, loss timeline.Copy) Cause {
 	c := Cause{Mechanism: evidence.EntryRemoved, At: loss.At, Node: loss.Node}
@@ -304,7 +295,7 @@ func lossOf(w *timeline.Write, loss timeline.Copy) Cause {
 		c.Mechanism = evidence.Unsynced
 	}
 	c.At = loss.Crash.At
-	return c.saying(answerOf(w), gone, crashed(*loss.Crash))
+	return c.saying(answerOf(w), gone, loss.Crash.Statement())
 }
 
 // notApplied returns a cause if the node that missed a write has it in its files. It may have skipped the entry, or
@@ -312,8 +303,8 @@ func lossOf(w *timeline.Write, loss timeline.Copy) Cause {
 func (r *Run) notApplied(w *timeline.Write) Cause {
 	node := w.Missed.Node
 	c := Cause{Mechanism: evidence.NotApplied, At: w.Missed.Return, Node: node}
-	held := statement.New(statement.Files(w.Missed.Call), node, "has it in its files")
-	c = c.saying(answerOf(w), held.And(statement.Answer(w.Missed), ", but answered without it").Dated())
+	held := statement.New(statement.Files(w.Missed.Call), node, "had the key in its files")
+	c = c.saying(answerOf(w), held.And(statement.Answer(w.Missed), ", but answered without the write").Dated())
 	var stored time.Duration
 	for _, store := range w.Stores(w.Missed.Call) {
 		if store.Node == node {
@@ -323,7 +314,7 @@ func (r *Run) notApplied(w *timeline.Write) Cause {
 	for _, crash := range r.Timeline.Crashes(stored, w.Missed.Call) {
 		if crash.Node == node {
 			c.Mechanism = evidence.LostAtRestart
-			return c.saying(crashed(crash))
+			return c.saying(crash.Statement())
 		}
 	}
 	tail, hasTail := r.Timeline.TailOf(node, stored)
@@ -333,7 +324,7 @@ func (r *Run) notApplied(w *timeline.Write) Cause {
 		}
 		return c
 	}
-	c = c.saying(tailOf(tail).And(tail.Record, ", and may have applied them instead"))
+	c = c.saying(tailOf(tail), statement.New(tail.Record, "It", "may have applied that write instead"))
 	for _, e := range r.Timeline.ElectionsIn(tail.At, stored) {
 		if e.Node == node {
 			c.Mechanism = evidence.OldEntryCounted

@@ -10,8 +10,8 @@ import (
 
 func TestAFailedWriteThatTookEffectNamesEachNodeThatReceivedIt(t *testing.T) {
 	for first, want := range map[error]string{
-		&histories.NotLeader{Answer: "307"}: "likely: redirected by n2 (not the leader: 307)",
-		histories.ErrNotSent:                "proven: n3 said that the write of 7 had failed",
+		&histories.NotLeader{Answer: "307"}: "likely: turned away by n2 (not the leader: 307)",
+		histories.ErrNotSent:                "proven: the write of 7 ended with a definite failure on n3",
 	} {
 		failure := histories.Event{Index: 1, Type: histories.Fail, F: "write", Node: "n3"}
 		failure.SetEarlier([]histories.Attempt{histories.AttemptOf("n2", first)})

@@ -56,16 +56,13 @@ func (r *Run) unsynced() Cause {
 	}
 	var nodes []string
 	for _, f := range failures {
-		nodes = append(nodes, f.Nodes...)
+		nodes = lists.Union(nodes, f.Nodes)
 	}
-	nodes = slices.Compact(slices.Sorted(slices.Values(nodes)))
 	began, _ := failures[0].Records()
 	said := statement.New(began, "a write", "from before the power failure of "+lists.And(failures[0].Nodes))
-	c := Cause{Certainty: "possible: most nodes kept their power", At: failures[0].TookEffect}
+	c := Cause{Certainty: "possible: no majority lost its power in between", At: failures[0].TookEffect}
 	c = c.saying(said.Dated().And(statement.Finding(Untimed), " is gone after it, as if an fsync were missing"))
-	if len(nodes) == 1 {
-		c.suspect = nodes[0]
-	}
+	c.suspect = onlyOne(nodes)
 	if r.Timeline.IsMajorityAt(nodes, c.At) {
 		c.Certainty = "likely: a power failure discards only what was not synced"
 		c.Mechanism = evidence.Unsynced

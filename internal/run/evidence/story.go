@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 )
 
 // ScriptEvent is F in the events of the observer that tell the story of a script. Their Key is one of the constants
@@ -67,6 +68,11 @@ func (m Move) String() string {
 		return "not observed: " + m.Text
 	}
 	return m.Text
+}
+
+// Statement returns the text of a move with its event, which is the record of what the script has observed.
+func (m Move) Statement() statement.Statement {
+	return statement.New(statement.Event(&histories.Event{Index: m.Index, Time: m.At}), "", m.Text)
 }
 
 // With returns the moves that have one of some keys.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -133,18 +134,37 @@ func (s Statement) Record() Record {
 	return s.clauses[0].record
 }
 
-// String returns the sentences, each with its full stop.
+// Paragraph is like [Statement.String], but also capitalizes the first sentence.
+func (s Statement) Paragraph() string { return capitalized(s.String()) }
+
+// Phrase returns a statement of one sentence without its full stop, for an item of a list.
+func (s Statement) Phrase() string { return strings.TrimSuffix(s.String(), ".") }
+
+// Title is like [Statement.Phrase], but omits the last clauses if it would be longer than [words.MaxTitle].
+func (s Statement) Title() string {
+	for len(s.clauses) > 1 && utf8.RuneCountInString(s.Phrase()) > words.MaxTitle {
+		s.clauses = s.clauses[:len(s.clauses)-1]
+	}
+	return words.SafeLine(s.Phrase(), words.MaxTitle)
+}
+
+// capitalized leaves the name of a node as it is.
+func capitalized(sentence string) string {
+	if subject, _, _ := strings.Cut(sentence, " "); strings.ContainsAny(subject, "0123456789") {
+		return sentence
+	}
+	return words.Capitalized(sentence)
+}
+
+// String returns the sentences, each with its full stop. The first one keeps its case, because it may follow a label.
 func (s Statement) String() (text string) {
 	for i, c := range s.clauses {
 		part := strings.TrimSpace(c.who + " " + c.what)
-		subject, _, _ := strings.Cut(part, " ")
 		switch {
 		case !c.beginsSentence:
 			part = c.what
-		case i > 0 && strings.ContainsAny(subject, "0123456789"): // The name of a node keeps its case.
-			part = " " + part
 		case i > 0:
-			part = " " + words.Capitalized(part)
+			part = " " + capitalized(part)
 		}
 		text += part + c.when()
 		if endsSentence := i+1 == len(s.clauses) || s.clauses[i+1].beginsSentence; endsSentence {

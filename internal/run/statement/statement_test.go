@@ -1,6 +1,7 @@
 package statement
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,14 @@ func TestAStatementIsWordedFromItsRecords(t *testing.T) {
 	cited := restart.And(Files(0), " without the write").And(Answer(histories.Operation{Returned: 3}), " and answered")
 	if got, want := cited.Citation(), "keys.json; history.jsonl, index 3 and 7"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestATitleOmitsTheClausesThatHaveNoRecordOrNoRoom(t *testing.T) {
+	found := Finding(time.Second)
+	title := New(found, "", "Stale read").And(Record{}, " in group 2").And(found, " on n1")
+	if got := title.And(found, strings.Repeat(" again", 12)).Title(); got != "Stale read on n1" {
+		t.Errorf("the title is %q", got)
 	}
 }
 

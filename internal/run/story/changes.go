@@ -5,7 +5,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -48,8 +47,7 @@ func (c *teller) required(f Failure, last event) (events []event) {
 
 // listing returns one event for several changes, at the last of them.
 func listing(changes []timeline.Change) event {
-	lead := "So far there were " + words.Plural(len(changes), "restart") + " or changes of the members"
-	said := statement.New(changes[len(changes)-1].Record, "", lead)
+	said := statement.New(changes[len(changes)-1].Record, "", "This step lists earlier events")
 	said = said.Then(lists.Map(changes[max(0, len(changes)-maxListed):], timeline.Change.Past)...)
 	return event{Statement: said, importance: essential, isExtra: true, isChange: true}
 }
@@ -88,8 +86,8 @@ func withShared(events []event, shared []evidence.SharedEvent) []event {
 		}
 		e := &events[at]
 		e.isExtra, e.isShared, e.importance = true, true, essential
-		if s.Line != "" {
-			e.Statement = e.Then(statement.New(statement.Comparison(s.At), s.LoggedBy, `logs "`+words.Short(s.Line, maxLine)+`"`))
+		if line := words.Short(s.Line, maxLine); !strings.Contains(e.String(), strings.TrimSuffix(line, "…")) {
+			e.Statement = e.Then(statement.New(statement.Comparison(s.At), s.LoggedBy, `logs "`+line+`"`))
 		}
 	}
 	return events
@@ -104,9 +102,7 @@ func (c *teller) interruption(before time.Duration) []event {
 	if !found {
 		return nil
 	}
-	shown := statement.Event(&histories.Event{Index: move.Index, Time: move.At})
-	said := statement.New(shown, "", words.Capitalized(move.Text))
-	return []event{{Statement: said, importance: essential, isChange: true, isExtra: true}}
+	return []event{{Statement: move.Statement(), importance: essential, isChange: true, isExtra: true}}
 }
 
 // blaming marks no other node as wrong than the one that the title names, if the story has a wrong event of that node.

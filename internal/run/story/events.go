@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -56,10 +56,11 @@ func (w *write) events(f Failure) (events []event) {
 	}
 	events = append(events, e)
 	for _, store := range w.Stores(w.Missed.Call) {
-		if isWrong := store.Node == f.Node && m == evidence.OldLeaderAccepted; isWrong {
-			add(store, "stores the write", "stored the write", essential, true)
+		const does, did = "stores the key of the write", "stored the key of the write" // A read may have brought it.
+		if store.Node == f.Node && m == evidence.OldLeaderAccepted {
+			add(store, does, did, essential, true)
 		} else if store.Node == w.Missed.Node && store.At > w.Shown.Return {
-			add(store, "stores the write", "stored the write", relevant, false)
+			add(store, does, did, relevant, false)
 		}
 	}
 	for _, loss := range w.Losses() {
@@ -72,7 +73,7 @@ func (w *write) events(f Failure) (events []event) {
 		missing = "answers a " + w.Missed.F + " with the deleted value"
 	}
 	if hasIt {
-		missing += ", although its files contain it"
+		missing += ", although its files contain the key"
 	}
 	return append(events, c.answerEvent(w.Missed, missing, true))
 }
@@ -132,11 +133,8 @@ func (w *write) holders() string {
 // the faults that matter to another one.
 func (c *teller) ending(f Failure) []event {
 	found := f.Finding
-	last := event{Statement: statement.New(statement.Finding(min(f.At, c.End())), "", f.Title)}
-	last.importance, last.isWrong = essential, true
-	if f.Node != "" {
-		last.nodes = []string{f.Node}
-	}
+	title := statement.New(statement.Finding(min(f.At, c.End())), "", f.Title)
+	last := event{Statement: title, nodes: strings.Fields(f.Node), importance: essential, isWrong: true}
 	switch outage := statement.Outage(found.From, min(found.To, c.End())); {
 	case found.Conflict != nil && f.Denied.Node != "":
 		return c.denial(f, *found.Conflict)
@@ -166,18 +164,20 @@ func (c *teller) ending(f Failure) []event {
 // denial returns the events of a write that has failed and yet took effect.
 func (c *teller) denial(f Failure, v checkers.Violation) []event {
 	reader, _ := v.SubjectOperation()
-	name := "the write of " + histories.Int(timeline.EffectOf(f.Denied).Value).String()
-	returned := c.answerEvent(reader, "returns that value", f.Node == "")
+	name := "The write of " + histories.Int(timeline.EffectOf(f.Denied).Value).String()
+	returned := c.answerEvent(reader, "answers a "+reader.F+" that has found that value", f.Node == "")
 	returned.nodes = nil
-	return []event{c.answerEvent(f.Denied, "says that "+name+" has had no effect", f.Node != ""), returned}
+	// The failure may be that of a connection, so no node need have said anything.
+	failed := statement.New(statement.Answer(f.Denied), name, "ends with a definite failure"+checkers.On(f.Denied))
+	return []event{{Statement: failed, nodes: []string{f.Node}, importance: essential, isWrong: f.Node != ""}, returned}
 }
 
 // tails returns the events at which some nodes got writes that they could not commit, which a leader must replace.
 func (c *teller) tails(nodes []string, before time.Duration) (events []event) {
 	for _, node := range nodes {
 		if tail, has := c.TailOf(node, before); has {
-			said := statement.New(tail.Record, node, "gets writes while it is cut off, and leaves "+
-				strconv.Itoa(tail.Writes)+" unacknowledged")
+			said := statement.New(tail.Record, node, "gets a write while it is cut off from a majority, and never "+
+				"acknowledges it")
 			events = append(events, event{Statement: said, nodes: []string{node}, importance: relevant})
 		}
 	}
@@ -302,7 +302,7 @@ func (c *teller) faultEvent(f *timeline.Fault) event {
 func (c *teller) describeFault(f *timeline.Fault) string {
 	nodes := lists.And(f.Nodes)
 	switch effect := c.Effects.Of(f.Kind); {
-	case effect.Links && !effect.CutsLinks || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():
+	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():
 		return ""
 	case f.LosesPower:
 		return "The power of " + nodes + " fails"
@@ -310,10 +310,8 @@ func (c *teller) describeFault(f *timeline.Fault) string {
 		return "A pause stops " + nodes
 	case f.Tears():
 		return "A write of " + nodes + " is torn"
-	case f.SlowsDisk():
-		return "The disk of " + nodes + " becomes slow"
 	}
-	if format, has := faultSentences[f.Kind]; has {
+	if format := cmp.Or(faultSentences[f.Kind], faultSentences[f.Kind+" "+f.Params["kind"]]); format != "" {
 		return fmt.Sprintf(format, nodes)
 	}
 	return "The " + f.Name + " fault begins on " + nodes
@@ -323,7 +321,7 @@ func (c *teller) describeFault(f *timeline.Fault) string {
 var faultSentences = map[string]string{
 	"kill":            "A crash ends %s",
 	"kill-at":         "A crash ends %s in the middle of its writes",
-	"term":            "An orderly shutdown ends %s",
+	"term":            "An orderly shutdown of %s is requested",
 	"crash-loop":      "A crash loop begins on %s",
 	"rolling-restart": "A rolling restart of %s begins",
 	"upgrade":         "A rolling upgrade of %s begins",
@@ -332,8 +330,10 @@ var faultSentences = map[string]string{
 	"dns":             "The names of the other nodes do not resolve on %s",
 	"clock":           "The clock of %s is changed",
 	"host-clock":      "The clock of %s is changed",
-	"disk":            "The disk of %s returns errors",
+	"disk slow":       "The disk of %s becomes slow",
+	"disk stall":      "The disk of %s stalls",
+	"disk error":      "The disk of %s returns errors",
 	"file":            "The files of %s are changed",
-	"transfer":        "A transfer of the leadership to %s begins",
+	"transfer":        "A transfer of the leadership to %s is requested",
 	"maintain":        "The maintenance of %s begins",
 }

@@ -4,7 +4,6 @@ package story
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -33,6 +32,7 @@ type Step struct {
 	IsShared bool     // the failed tests of a search have it in common
 	Nodes    []Node   // in the order of the cluster
 	Cut      []string // as in [histories.Fault]
+	Unsure   []string // the links that may have been cut or disturbed too
 }
 
 // Node is the state of a node in a [Step].
@@ -107,8 +107,7 @@ func Tell(t *timeline.Timeline, f Failure) Story {
 	events = slices.Concat(c.required(f, last), events)
 	events = slices.Concat(c.interruption(f.At), c.background(events, w, f), events)
 	events = mostImportant(blaming(f.Node, withShared(events, f.Shared)))
-	isEventful := slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at())) > 0 })
-	if !isEventful {
+	if !slices.ContainsFunc(events, func(e event) bool { return e.isChange || len(c.CutAt(e.at())) > 0 }) {
 		return Story{}
 	}
 	s := Story{Steps: c.steps(events, w)}
@@ -165,23 +164,30 @@ func mostImportant(events []event) []event {
 
 // steps adds the state of the cluster to each event, and says how the links have changed since the one before.
 func (c *teller) steps(events []event, w *write) (steps []Step) {
-	links := c.describeLinks(nil)
+	open := words.Links(c.Nodes, nil)
+	links := open
 	for i, e := range events {
 		cut, since := c.CutWhen(e.Record())
+		unsure, doubts := c.UnsureWhen(e.Record())
+		now := words.Links(c.Nodes, cut)
 		var said statement.Statement
-		if now := c.describeLinks(cut); now != links {
-			links = now
-			said = statement.New(since, "", now)
-			if _, changed := since.Span(); e.at()-changed >= timeline.PollDelay/2 {
-				said = statement.New(since, "", "Since "+checkers.Clock(changed)+", "+words.Links(c.Nodes, cut))
-			}
+		switch _, changed := since.Span(); {
+		case now+doubts.String() == links:
+		case len(unsure) > 0 && now == open:
+			said = doubts
+		case len(unsure) > 0 || e.at()-changed < timeline.PollDelay/2:
+			said = statement.New(since, "", now).Then(doubts)
+		default:
+			said = statement.New(since, "", "Since "+checkers.Clock(changed)+", "+now)
 		}
+		links = now + doubts.String()
 		said = said.Then(c.returns(e, events[:i]), e.Statement)
 		if after, _ := e.Record().Span(); i > 0 && e.isChange && !e.Record().IsInstant() && after < events[i-1].at() {
 			said = said.Then(statement.New(e.Record(), "", "That may have been before the previous step"))
 		}
 		step := Step{
-			At: e.at(), Text: said.String(), Citation: said.Citation(), IsWrong: e.isWrong, IsShared: e.isShared, Cut: cut,
+			At: e.at(), Text: said.Paragraph(), Citation: said.Citation(), IsWrong: e.isWrong, IsShared: e.isShared,
+			Cut: cut, Unsure: unsure,
 		}
 		for _, name := range c.Nodes {
 			node := c.nodeAt(name, e.Record())
@@ -243,14 +249,4 @@ func (w *write) copyOn(node string, at time.Duration) Copy {
 		return Unsynced
 	}
 	return Stored
-}
-
-// describeLinks says who cannot reach whom, as a sentence without its full stop.
-func (c *teller) describeLinks(cut []string) string {
-	text := words.Links(c.Nodes, cut)
-	first, _, _ := strings.Cut(text, " ")
-	if slices.Contains(c.Nodes, strings.TrimSuffix(first, ",")) {
-		return text
-	}
-	return words.Capitalized(text)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -35,7 +36,7 @@ func split(groups string) (cut []string) {
 
 func TestTheLinksAreDescribedByWhoCannotReachWhom(t *testing.T) {
 	for want, cut := range map[string][]string{
-		"All nodes are connected":                  {"client>n1"},
+		"No link between nodes is cut":             {"client>n1"},
 		"All links are cut":                        split(""),
 		"n3 is cut off":                            split("n1 n2 n4 n5"),
 		"n1 and n2 are cut off from n3, n4 and n5": split("n1 n2|n3 n4 n5"),
@@ -45,7 +46,7 @@ func TestTheLinksAreDescribedByWhoCannotReachWhom(t *testing.T) {
 		"n1 and n2 cannot reach n4 or n5, and n4 and n5 cannot reach n1 or n2": split("n1 n2 n3|n3 n4 n5"),
 		"Most nodes reach only some of the others":                             split("n1 n2|n2 n3|n3 n4|n4 n5|n5 n1"),
 	} {
-		if got := (&teller{&timeline.Timeline{Nodes: five}}).describeLinks(cut); got != want {
+		if got := statement.New(statement.Finding(0), "", words.Links(five, cut)).Paragraph(); got != want+"." {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -108,6 +109,39 @@ func TestAStorySaysThatANodeRunsAgainBeforeItActs(t *testing.T) {
 	}
 }
 
+func TestALinkIsInDoubtWhileAPartitionChangesOrFlaps(t *testing.T) {
+	partition := func(cut []string) *timeline.Timeline {
+		history := faultEvents(tick, "partition", "n1")
+		for i := range history {
+			history[i].Time = time.Duration(i+1) * time.Second
+			history[i].Fault.Cut, history[i].Fault.Detail = cut, "n1 | n2"
+		}
+		return timeline.New(history, five, schedule.FaultEffects(), nil)
+	}
+	steady, flapping := partition([]string{"n1>n2"}), partition(nil)
+	for _, c := range []struct {
+		line   *timeline.Timeline
+		second time.Duration
+		want   string
+		unsure int
+	}{
+		{steady, 1, "The fault partition is being injected.", 1},
+		{steady, 2, "Since 2.000 s, n1 cannot reach n2.", 0},
+		{steady, 3, "The fault partition is being healed.", 1},
+		{steady, 4, "Since 4.000 s, no link between nodes is cut.", 0},
+		{flapping, 2, "The fault partition is active: n1 | n2.", 20},
+	} {
+		answerAt := func(at time.Duration) event {
+			return event{Statement: statement.New(statement.Finding(at), "n1", "answers")}
+		}
+		at := c.second*time.Second + 10*tick
+		step := (&teller{c.line}).steps([]event{answerAt(at - time.Second), answerAt(at)}, nil)[1]
+		if step.Text != c.want+" n1 answers." || len(step.Unsure) != c.unsure {
+			t.Errorf("%q with %d links in doubt, want %q with %d", step.Text, len(step.Unsure), c.want, c.unsure)
+		}
+	}
+}
+
 func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
 	for key, want := range map[string]string{
 		evidence.ScriptConfirmed:  "The script causes a crash after a snapshot",
@@ -120,7 +154,7 @@ func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
 			move(key, "n1 has a snapshot"), move(evidence.ScriptInterrupts, "the script causes a crash after a snapshot"),
 		}
 		line := timeline.New(history, five, schedule.FaultEffects(), nil)
-		if got := (&teller{line}).interruption(end)[0].String(); got != want+"." {
+		if got := (&teller{line}).interruption(end)[0].Paragraph(); got != want+"." {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

@@ -19,11 +19,13 @@ type Change struct {
 	// It happened between After and At. They differ only for what a poll has seen.
 	After, At time.Duration
 	Fault     *Fault // that caused it; nil for a snapshot or a request
-	// Evidence is a sentence that says what shows a snapshot. It may quote the node.
+	// Evidence is a sentence that says what shows a snapshot, unless that is a line of the node's log.
 	Evidence string
 	Record   statement.Record
 
 	deed deed
+	// told has the words for a statement. They quote the log if only the words of a line suggest the deed.
+	told deed
 }
 
 // ChangeKind is the kind of a [Change].
@@ -62,12 +64,12 @@ func (c Change) Past() statement.Statement {
 	if c.Kind == MemberChange && c.Fault != nil && c.Fault.HasEffect {
 		return statement.New(c.Record, c.Node, c.Did()+" following a request").Dated()
 	}
-	return statement.New(c.Record, c.Node, c.Did()).Dated()
+	return statement.New(c.Record, c.Node, cmp.Or(c.told, c.deed).did).Dated()
 }
 
 // Told states the change as a step of a story.
 func (c Change) Told() statement.Statement {
-	return statement.Told(c.Record, c.Node, c.deed.does, c.deed.did)
+	return statement.Told(c.Record, c.Node, cmp.Or(c.told, c.deed).does, cmp.Or(c.told, c.deed).did)
 }
 
 // A change of a member has the time of its request, when it has only begun.
@@ -199,7 +201,7 @@ func damageBy(f *Fault) (d deed, damages bool) {
 	case f.Tears():
 		return deed{"has a torn write, of which only a part reaches the disk", "had a torn write"}, true
 	}
-	return deed{"gets errors from its disk", "got errors from its disk"}, true
+	return deed{"gets a fault of its disk", "got a fault of its disk"}, true
 }
 
 // BreaksWrites reports whether the fault makes a disk fail, and not only slow.

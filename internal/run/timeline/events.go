@@ -55,11 +55,11 @@ var faultEvents = map[string]wording{
 }
 
 // RestartedFromSnapshot is Did in the event of a node that restarts, and has had a snapshot before.
-const RestartedFromSnapshot = "restarted from a snapshot"
+const RestartedFromSnapshot = "restarted with a snapshot"
 
 var (
 	clockChanged         = deed{"has its clock changed", "had its clock changed"}
-	restartsFromSnapshot = deed{"restarts from a snapshot", RestartedFromSnapshot}
+	restartsFromSnapshot = deed{"restarts with a snapshot", RestartedFromSnapshot}
 	losesQuorum          = deed{"loses its quorum", "lost its quorum"}
 	elected              = deed{"is elected", "was elected"}
 	electedAgain         = deed{"is elected again", "was elected again"}

@@ -30,7 +30,7 @@ type Fault struct {
 	Trouble                          string                  // why it did not take effect, or was not healed
 	Course                           histories.FaultInterval // its events
 
-	injected, effective, healing statement.Record
+	injected, effective, healing, ended statement.Record
 }
 
 // faultsIn follows each fault through its phases, in order of injection.
@@ -81,10 +81,12 @@ func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 		f.Healed = e.Time
 		f.HasEnded = true
 		f.healing = cmp.Or(f.healing, record)
+		f.ended = record
 		f.HealTook = fault.Took
 	case histories.Missed:
 		f.Trouble = histories.MissedText(words.Short(e.Error, 500))
 		f.Canceled = fault.Late && !f.HasEffect
+		f.ended = record
 	case histories.Stuck:
 		f.Trouble = "not healed: " + words.Short(e.Error, 500)
 	}

@@ -1,13 +1,16 @@
 package timeline
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/statement"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // CutAt returns the links that were certainly cut at a time, as in [histories.Fault].Cut.
@@ -28,9 +31,9 @@ func (t *Timeline) CutWhen(r statement.Record) (links []string, since statement.
 		}
 	}
 	for i := range t.faults {
-		if f := &t.faults[i]; len(f.Cut) > 0 {
+		if f := &t.faults[i]; f.mayCut() {
 			note(f.effective)
-			note(f.healing)
+			note(f.ended)
 			if f.IsActiveWhen(r) {
 				links = append(links, f.Cut...)
 			}
@@ -49,6 +52,38 @@ func (t *Timeline) CutWhen(r statement.Record) (links []string, since statement.
 		}
 	}
 	return links, since
+}
+
+// UnsureWhen returns the links that may have been cut or disturbed at a record, and states the faults that leave them
+// in doubt. A partition changes its links at an unknown time while it is injected or healed. The history does not list
+// the links of any other fault, nor those of a partition that flaps.
+func (t *Timeline) UnsureWhen(r statement.Record) (links []string, said statement.Statement) {
+	for i := range t.Faults {
+		f := &t.Faults[i]
+		isOpen := f.injected.Compare(r) <= 0 && (!f.ended.Exists() || r.Compare(f.ended) < 0)
+		switch name := "The fault " + f.Name; {
+		case !isOpen || !f.mayCut() || f.IsActiveWhen(r) && len(f.Cut) > 0:
+			continue
+		case f.IsActiveWhen(r):
+			said = said.Then(statement.New(f.effective, name, strings.TrimSuffix("is active: "+f.Detail, ": ")))
+		case f.healing.Exists() && f.healing.Compare(r) <= 0:
+			said = said.Then(statement.New(f.healing, name, "is being healed"))
+		default:
+			said = said.Then(statement.New(f.injected, name, "is being injected"))
+		}
+		links = append(links, f.Cut...)
+		if len(f.Cut) == 0 {
+			links = schedule.PairNames(schedule.AllPairs(t.Nodes))
+		}
+	}
+	return links, said
+}
+
+// mayCut reports whether a fault can keep messages from arriving. One that the user describes can do anything.
+func (f *Fault) mayCut() bool {
+	effect := f.about().Effect
+	onlyDelays := f.Kind == "packet" && cmp.Or(f.Params["kind"], "delay") == "delay"
+	return len(f.Cut) > 0 || effect.Links && !onlyDelays || effect.Spreads && !effect.MovesReplicas
 }
 
 // IsIsolatedFrom is like [Timeline.IsIsolated] from the beginning of an operation on. In virtual time a partition can

@@ -17,8 +17,8 @@ func polled(at time.Duration, role string, term uint64) histories.Event {
 
 func TestAStatusThatMayMixTwoTermsIsNoSourceForATerm(t *testing.T) {
 	for want, history := range map[string][]histories.Event{
-		"n1 is first seen as the leader of term 2.": {polled(0, "leader", 2), polled(3000, "leader", 3), polled(3100, "follower", 3)},
-		"n1 is first seen as the leader of term 2.n1 is first seen as the leader of term 3.": {
+		"n1 is seen as the leader of term 2.": {polled(0, "leader", 2), polled(3000, "leader", 3), polled(3100, "follower", 3)},
+		"n1 is seen as the leader of term 2.n1 is seen as the leader of term 3.": {
 			polled(0, "leader", 2), polled(3000, "leader", 3), polled(9000, "follower", 4),
 		},
 	} {

@@ -32,9 +32,9 @@ type Sighting struct {
 	Record     statement.Record
 }
 
-// AsNewLeader states the poll of an election. verb is "is" or "was".
+// AsNewLeader states the poll of an election, which a script or a log may have shown earlier. verb is "is" or "was".
 func (s Sighting) AsNewLeader(verb string) statement.Statement {
-	return statement.New(s.Record, s.Node, verb+" first seen as the leader"+histories.InTerm(" of term %d", s.Term))
+	return statement.New(s.Record, s.Node, verb+" seen as the leader"+histories.InTerm(" of term %d", s.Term))
 }
 
 // poll is a status that a node has had since a time.
@@ -104,9 +104,10 @@ func (t *Timeline) mayMixTerms(position int, before histories.Status) bool {
 	return leads(before) && before.Term != e.Status.Term && t.End() < e.Time+maxPollDelay
 }
 
-// LeadersOf returns the elections of a term; none for the term 0, which is unknown.
+// LeadersOf returns the elections that gave a term another leader; none for the term 0, which is unknown.
 func (t *Timeline) LeadersOf(term uint64) []Election {
-	return lists.Filter(t.Elections, func(e Election) bool { return e.Term == term && term > 0 })
+	all := lists.Filter(t.Elections, func(e Election) bool { return e.Term == term && term > 0 })
+	return slices.CompactFunc(all, func(a, b Election) bool { return a.Node == b.Node })
 }
 
 func leads(s histories.Status) bool { return s.Up && s.Role == "leader" }

@@ -56,16 +56,20 @@ func (t *Timeline) snapshotsOf(node string, faults []Change) (changes []Change) 
 		})
 		kind := t.kindOf(e, isAtStart)
 		isLoggedToo := e.Error == "" && isInstallation(e) && logsInstallations
-		if kind == Installation && (isLoggedToo || t.isRefuted(e)) {
+		if kind == 0 || kind == Installation && (isLoggedToo || t.isRefuted(e)) {
 			continue
 		}
-		words := snapshotDeeds[kind]
-		if kind == Installation && e.Error == "" { // It may also have caught up by the log, and then taken its own.
-			words = deed{"gets a new snapshot", "got a new snapshot"}
+		change := snapshotChange(node, kind, statement.Event(e).Since(e.Since), snapshotDeeds[kind], "")
+		if indexes, _ := e.Value.Ints(); len(indexes) == 2 {
+			change.Evidence = fmt.Sprintf("The index of its snapshot went from %d to %d.", indexes[0], indexes[1])
+			change.told = deed{"gets a new snapshot", "got a new snapshot"} // A status does not show where it is from.
+		} else {
+			change.told = deed{`logs "` + e.Error + `"`, `logged "` + e.Error + `"`}
 		}
-		if kind != 0 {
-			changes = append(changes, snapshotChange(node, kind, statement.Event(e).Since(e.Since), words, describeSource(e)))
+		if kind == Installation && e.Error == "" {
+			change.deed = change.told
 		}
+		changes = append(changes, change)
 	}
 	if slices.ContainsFunc(t.snapshots, isInstallation) {
 		return changes
@@ -116,13 +120,6 @@ func (t *Timeline) kindOf(e *histories.Event, isAtStart bool) ChangeKind {
 		return Installation
 	}
 	return 0
-}
-
-func describeSource(e *histories.Event) string {
-	if indexes, _ := e.Value.Ints(); len(indexes) == 2 {
-		return fmt.Sprintf("The index of its snapshot went from %d to %d.", indexes[0], indexes[1])
-	}
-	return `It logged "` + e.Error + `".`
 }
 
 // copiesOf returns the snapshots that the files of a node show. They count only if another node has such files too.

@@ -55,6 +55,18 @@ type Crash struct {
 	Record     statement.Record
 
 	began, restarted time.Duration
+	fault            *Fault
+}
+
+// Statement states the crash. No record shows when a fault that ends its nodes in turn reaches each of them.
+func (c Crash) Statement() statement.Statement {
+	did := "was stopped by a fault"
+	if c.LosesPower {
+		did = "had a power failure"
+	} else if !c.fault.about().Effect.Silences {
+		did = "became a target of the fault " + c.fault.Name
+	}
+	return statement.New(c.Record, c.Node, did).Dated()
 }
 
 // Crashes returns the crashes between two times.
@@ -66,7 +78,7 @@ func (t *Timeline) Crashes(from, to time.Duration) (crashes []Crash) {
 		}
 		for _, node := range f.Nodes {
 			crashes = append(crashes,
-				Crash{node, f.TookEffect, f.LosesPower, f.effective, f.Inject, f.End(histories.Forever)})
+				Crash{node, f.TookEffect, f.LosesPower, f.effective, f.Inject, f.End(histories.Forever), f})
 		}
 	}
 	return crashes

@@ -285,7 +285,7 @@ func (w *Write) Successor() (Election, bool) {
 func (w *Write) AsNewLeader(e Election, verb string) statement.Statement {
 	s := e.Seen.AsNewLeader(verb)
 	if _, at := e.Seen.Record.Span(); at >= w.Op.Call && w.IsOn(e.Node, at) == follow.No {
-		return s.And(statement.Files(at), " without the write")
+		return s.And(statement.Files(at), " without the write in its files")
 	}
 	return s
 }
@@ -349,7 +349,7 @@ func (t *Timeline) TailOf(node string, before time.Duration) (Tail, bool) {
 	writes := t.Completed(func(op histories.Operation) bool {
 		// A write also fails when its entry is replaced, but a node that refuses one does so at once.
 		hasWaited := isWrite(op) && op.Type != histories.OK && op.Return-op.Call > PollDelay/2
-		isRecent := op.Node == node && since <= op.Call && op.Call < before
+		isRecent := op.Node == node && op.Attempts <= 1 && since <= op.Call && op.Call < before
 		return hasWaited && isRecent && leads(t.StatusAt(node, op.Call)) && t.IsIsolatedFrom(node, op, op.Call)
 	})
 	if len(writes) == 0 {

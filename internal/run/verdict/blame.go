@@ -3,13 +3,13 @@ package verdict
 import (
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -65,9 +65,6 @@ func WithSharedEvent(title string, shared []evidence.SharedEvent) string {
 	if strings.HasSuffix(title, " on "+e.Node) {
 		subject = "it"
 	}
-	longer := title + " after " + subject + " " + e.Did
-	if utf8.RuneCountInString(longer) > words.MaxTitle {
-		return title
-	}
-	return longer
+	said := statement.New(statement.Finding(e.At), "", title)
+	return said.And(statement.Comparison(e.At), " after "+subject+" "+e.Did).Title()
 }

@@ -2,7 +2,7 @@ package verdict
 
 import (
 	"strings"
-	"unicode/utf8"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -12,6 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/statement"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // SetTitle gives a concluded judgement its title and its kind.
@@ -64,25 +66,37 @@ func titleOf(verdict string, results []checkers.Result, run *judged) (title, kin
 		return words.SafeLine(undecidedTitle(result), words.MaxTitle), "undecided-" + words.Slug(result.Checker)
 	}
 	first := run.refine(evidence.FirstFinding(run.Run, result))
-	group := causes.InGroup(first.Group, run.Run, results, run.timeline, run.keys)
-	f := blaming(first.Symptom, group.Likely(), run.timeline)
-	if voters, unsure := run.timeline.VotersAt(first.From); len(voters) == 1 && len(unsure) == 0 && len(run.Nodes) > 1 &&
-		first.Class == checkers.ClassLiveness && f.Place == "" {
-		f.Place = " while " + voters[0] + " is the only voter"
-	}
+	cause := causes.InGroup(first.Group, run.Run, results, run.timeline, run.keys).Likely()
+	f := blaming(first.Symptom, cause, run.timeline)
+	found := statement.Finding(first.Seen)
+	said := statement.New(found, "", f.Name)
 	if first.Group != "" {
-		f.Place = " in group " + histories.GroupName(first.Group) + f.Place
+		said = said.And(found, " in group "+histories.GroupName(first.Group))
 	}
-	when := ""
+	said = said.And(found, f.Place)
+	if first.Class == checkers.ClassLiveness && f.Place == "" {
+		voter, lastChange := onlyVoterAt(run.timeline, first.From)
+		said = said.And(lastChange, " while "+voter+" is the only voter")
+	}
 	if result.Beyond != "" {
-		when = " after a fault beyond Raft's assumptions"
+		said = said.And(found, " after a fault beyond Raft's assumptions")
 	}
-	for _, title = range []string{f.Name + f.Place + when, f.Name + f.Place, f.Name} {
-		if utf8.RuneCountInString(title) <= words.MaxTitle {
-			break
+	return said.Title(), f.RunKind
+}
+
+// onlyVoterAt returns the only voter at a time, with the last change of the members that has left it alone. There is no
+// record if the cluster has further voters, may have them, or never had any.
+func onlyVoterAt(t *timeline.Timeline, at time.Duration) (voter string, lastChange statement.Record) {
+	voters, unsure := t.VotersAt(at)
+	if len(voters) != 1 || len(unsure) > 0 {
+		return "", statement.Record{}
+	}
+	for _, change := range append(t.MemberChangesIn(0, at), t.RequestedChanges()...) {
+		if change.Kind == timeline.MemberChange && change.At <= at && lastChange.Compare(change.Record) <= 0 {
+			lastChange = change.Record
 		}
 	}
-	return words.SafeLine(title, words.MaxTitle), f.RunKind
+	return voters[0], lastChange
 }
 
 func undecidedTitle(result *checkers.Result) string {

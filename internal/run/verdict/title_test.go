@@ -178,7 +178,7 @@ func TestATitleNamesAnEventOnlyIfTheComparisonSupportsIt(t *testing.T) {
 		{"Stale read on n2", event("a node restarted", 10, 6), ""},
 		{"Stale read on n2", event("", 10, 1), ""}, // a title does not quote a log
 		{"No write was accepted by a quorum that needs n2", decisive, ""},
-		{strings.Repeat("long ", 14), decisive, ""},
+		{strings.Repeat("long ", 14) + "title", decisive, ""},
 	} {
 		if got := WithSharedEvent(c.title, c.shared); got != c.title+c.added {
 			t.Errorf("%q, want %q", got, c.title+c.added)

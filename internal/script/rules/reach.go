@@ -168,8 +168,8 @@ func showsSnapshots(history []histories.Event) bool {
 	})
 }
 
-// confirmedIn returns the texts of the observations that confirm the situation of an attempt.
+// confirmedIn words the observations that confirm the situation of an attempt.
 func confirmedIn(attempt evidence.Attempt) []string {
 	moves := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot)
-	return lists.Map(moves, func(m evidence.Move) string { return m.Text })
+	return lists.Map(moves, func(m evidence.Move) string { return m.Statement().Phrase() })
 }
