@@ -47,7 +47,8 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	f.nodes = NodeNames(t.Nodes)
 	f.groups = weightedForRounds(f.groupsFor(t.Nodes))
 
-	hasRaces := f.system.HidesRaces && f.chance(racesOdds)
+	canLimit := f.works(templateOf(schedule.Step{Fault: "cpu", Target: schedule.All}))
+	hasRaces := f.system.HidesRaces && canLimit && f.chance(racesOdds)
 	if f.system.ServeWithin > 0 && t.Nodes >= fewestNodesWithMinority {
 		t.Overtime = f.overtime(t)
 	}

@@ -175,6 +175,13 @@ func TestWhatAccompaniesTheRounds(t *testing.T) {
 			want: accompaniments{RaceTargets: map[string]bool{}, Triggers: crashTriggers, HasCrash: true},
 		},
 		{
+			name: "a cluster without the fault cpu has no races",
+			system: System{HidesRaces: true, Works: func(f schedule.Fault, _ schedule.Params) bool {
+				return f.About().Name != "cpu"
+			}},
+			want: accompaniments{RaceTargets: map[string]bool{}, Triggers: crashTriggers, HasCrash: true},
+		},
+		{
 			name:   "a system that hides races and promises service has all",
 			system: System{HidesRaces: true, ServeWithin: 15 * time.Second},
 			want: accompaniments{
