@@ -23,7 +23,7 @@ import "embed"
 //go:embed reports/page/*.tmpl reports/site/page/*.css reports/site/page/*.js reports/site/page/*.tmpl
 //go:embed systems/*/start.sh systems/*/system.yaml systems/command/starter.yaml systems/dragonboat/groups.yaml
 //go:embed internal/findings/known/shipped/*.yaml internal/instrument/openbugs/_hooks/*.go
-//go:embed internal/virtual/libraries/_machines/*.go
+//go:embed internal/virtual/libraries/_machines/*.go internal/lab/test.tmpl
 //go:embed systems/library/store.yaml systems/nats/nats.conf systems/ovsdb/kv.ovsschema
 //go:embed checkers/*[^_]????.go checkers/*[^e]??.go checkers/*[^s]?.go
 //go:embed checkers/*[^a]/*[^_]????.go checkers/*[^a]/*[^e]??.go checkers/*[^a]/*[^s]?.go

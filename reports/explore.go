@@ -147,6 +147,8 @@ type Failure struct {
 	Run      *Run          `json:"-" mask:"-"`
 	// Changed has a line for each changed line of the source that the evidence of the failure names.
 	Changed string `json:"changed,omitempty"`
+	// Debug is the command that repeats the failure under a debugger, unless that is Command with --debug.
+	Debug string `json:"debug,omitempty" mask:"-"`
 	// Doubt says why the violation of a suspect does not count.
 	Doubt string `json:"doubt,omitempty"`
 	// Release says whether the release fails the same test, if the search has tested a working copy.
@@ -354,7 +356,9 @@ func (f *Failure) details() []Field {
 	if f.Real != "" {
 		fields = append(fields, Field{"real", f.Real})
 	}
-	if f.Real != "" || f.Run != nil && f.Run.Virtual {
+	if f.Debug != "" {
+		fields = append(fields, Field{"debug", f.Debug})
+	} else if f.Real != "" || f.Run != nil && f.Run.Virtual {
 		fields = append(fields, Field{"debug", f.Command + " --debug"})
 	}
 	return fields

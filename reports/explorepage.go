@@ -115,6 +115,9 @@ func (e *Exploration) facts() []Field {
 	if e.Virtual > 0 {
 		facts = append(facts, Field{"virtual time", duration(e.Virtual)})
 	}
+	if len(c.Nodes) == 0 && c.Operations == 0 {
+		return facts // The tests of a lab count nothing else.
+	}
 	return append(facts, []Field{
 		{"successful operations", grouped(c.Operations)},
 		{"faults", grouped(c.FaultCount())},

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
 )
 
 // pattern matches the name of the test alone.
@@ -51,18 +52,26 @@ func buildFlags() (flags []string) {
 
 // repeatLine returns the command that tries a seed of a plan again.
 func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
-	command := slices.Concat([]string{"go", "test", "-run", pattern(t)}, buildFlags())
+	program, flags := workspace()+"go test", buildFlags()
+	if lab := subtests.Command(); lab != "" { // It sets the workspace and the tags itself.
+		program = lab
+		flags = lists.Filter(flags, func(flag string) bool { return !strings.HasPrefix(flag, "-tags=") })
+	}
+	command := slices.Concat([]string{"-run", pattern(t)}, flags)
 	if testing.Short() {
 		command = append(command, "-short")
 	}
 	if own := ownArguments(os.Args[1:]); len(own) > 0 {
 		command = slices.Concat(command, []string{"-args"}, own)
 	}
-	line := lists.Join(command, " ", quoted)
+	line := program + " " + lists.Join(command, " ", quoted)
 	if strings.HasPrefix(t.Name(), "Fuzz") { // its input has seed and faults
 		return line
 	}
-	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), workspace()+line)
+	if subtests.Command() != "" && plan.Seeds == 1 && plan.textOf(seed) == "1" { // The test has no other seed.
+		return line
+	}
+	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), line)
 }
 
 // workspace returns the assignment of GOWORK before a command, if the test was built with that variable.

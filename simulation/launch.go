@@ -38,7 +38,7 @@ func (s *searching) run(ctx context.Context, share share, each func(message)) me
 			s.alone.Store(true)
 			share.Done = max(share.Done, last.Runs-1)
 		case last.Failure != "" && share.Report:
-			last.Failure += saveOutput(s.t, output)
+			last.saveOutput(s.t, output)
 			return last
 		case last.Failure != "" || !last.Done || last.Runs >= share.Runs || ctx.Err() != nil:
 			return last

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
 )
 
 const (
@@ -63,38 +63,39 @@ const ended = "process"
 func crash(t *testing.T, plan *Plan, last message, err error, output string) message {
 	last.History = nil // a crash has none
 	last.decision = decision{Checker: ended, Why: err.Error(), Failed: true}
+	last.Excerpt = causeFirst(output)
 	last.Failure = fmt.Sprintf("seed %d ended the process: %v\n%s\nrepeat: %s",
-		last.Seed, err, causeFirst(output), repeatLine(t, plan, last.Seed))
+		last.Seed, err, last.Excerpt, repeatLine(t, plan, last.Seed))
 	return last
 }
 
 // stall returns the message about a seed that does not end. It names no checker, so the test is not made smaller:
 // each attempt would take seconds.
 func stall(t *testing.T, plan *Plan, last message, explanation string) message {
-	why, _, _ := strings.Cut(explanation, "\n")
+	why, stacks, _ := strings.Cut(explanation, "\n")
+	last.Hangs = true
+	last.Excerpt = excerpt(stacks)
 	last.decision = decision{Why: why, Failed: true}
 	last.Failure = fmt.Sprintf("seed %d hangs: %s\nrepeat: %s",
 		last.Seed, excerpt(explanation), repeatLine(t, plan, last.Seed))
 	return last
 }
 
-// runsDirectory has the reports and the output of failed seeds.
-func runsDirectory() string { return filepath.Join(os.TempDir(), "capsize-runs") }
-
-// saveOutput saves what a process has printed, and returns the line that says where.
-func saveOutput(t *testing.T, output string) string {
+// saveOutput saves what a process has printed, and adds the place to its failure.
+func (m *message) saveOutput(t *testing.T, output string) {
 	path, err := writeOutput(t, output)
 	if err != nil {
-		return "\noutput: not saved: " + err.Error()
+		path = "not saved: " + err.Error()
 	}
-	return "\noutput: " + path
+	m.Output = path
+	m.Failure += "\noutput: " + path
 }
 
 func writeOutput(t *testing.T, output string) (path string, err error) {
-	if err := rundir.MakeRuns(runsDirectory()); err != nil {
+	if err := rundir.MakeRuns(subtests.RunsDirectory()); err != nil {
 		return "", err
 	}
-	file, err := os.CreateTemp(runsDirectory(), files.SafeName(t.Name(), "_", '-')+"-*.log")
+	file, err := os.CreateTemp(subtests.RunsDirectory(), files.SafeName(t.Name(), "_", '-')+"-*.log")
 	if err != nil {
 		return "", err
 	}

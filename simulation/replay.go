@@ -28,6 +28,8 @@ func (s *searching) repeat(seed uint64, start func(*Node) (Server, error)) {
 		}
 		switch {
 		case m.Failure != "":
+			s.count(m)
+			defer s.publish()
 			s.t.Fatalf("try %d: %s", try, s.explain(m))
 		case !m.Done:
 			s.t.Fatalf("seed %d was not finished: raise -timeout", seed)

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -48,7 +49,9 @@ func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 		t.Run(rule.Name, func(t *testing.T) {
 			scripted := plan.withScript(rule)
 			if lack := scripted.lackFor(rule); lack != "" {
-				plan.checklist.Add(checklist.Line{Result: checklist.NotApplicable})
+				line := checklist.Line{Result: checklist.NotApplicable, Why: lack}
+				plan.checklist.Add(line)
+				plan.publish(t, subtests.Result{Rule: rule.Name, Line: line})
 				t.Skip("not applicable: " + lack)
 			}
 			t.Logf("%s (%s)", rule.Statement, rule.Section)
@@ -91,15 +94,23 @@ func (p *Plan) lackFor(rule rules.Rule) string {
 	if !slices.Contains(rule.Sizes(), p.Nodes) {
 		return fmt.Sprintf("it needs %s nodes, so leave out Plan.Nodes", rule.SizesText())
 	}
-	if rule.RepeatsUpdates {
+	isLab := subtests.Command() != "" // The usual remedies would lead a student astray.
+	switch {
+	case rule.RepeatsUpdates && isLab:
+		return "it tests a service on top of Raft, and not the Raft itself"
+	case rule.RepeatsUpdates:
 		return "it needs " + moves.WhyNoRepeats
 	}
 	withoutServers := (&cluster{names: p.nodeNames(), observer: new(observer.Observer)}).forFaults()
 	for _, step := range rule.Faults() {
-		if !withoutServers.Supports(step.Fault, step.Params) {
-			return "it needs the fault " + strings.TrimSpace(step.Fault+" "+step.Params["kind"]) + ", and so " +
-				string(needProgram)
+		if withoutServers.Supports(step.Fault, step.Params) {
+			continue
 		}
+		lack := "it needs the fault " + strings.TrimSpace(step.Fault+" "+step.Params["kind"])
+		if isLab {
+			return lack + ", which a lab does not have"
+		}
+		return lack + ", and so " + string(needProgram)
 	}
 	return ""
 }
@@ -130,11 +141,13 @@ func (s *searching) finishRule(failure message) {
 		s.failRule(failure)
 	}
 	if obstacle := s.tally.Obstacle(); obstacle != "" && s.plan.Expect == "" {
-		list.Add(checklist.Line{Result: checklist.NotReached})
+		s.addLine(checklist.Line{Result: checklist.NotReached, Why: obstacle})
+		s.result.Verdict = s.tally.Verdict()
 		s.t.Fatal(obstacle)
 	}
 	line, reach := s.ruleLine()
-	list.Add(line)
+	s.addLine(line)
+	s.result.Evidence = reach.Evidence
 	switch {
 	case line.Result == checklist.Held && line.Why != "":
 		s.t.Log("held, but its situation is unconfirmed: " + line.Why)
@@ -147,23 +160,36 @@ func (s *searching) finishRule(failure message) {
 	}
 }
 
+// addLine records the result of the rule whose script has run.
+func (s *searching) addLine(line checklist.Line) {
+	s.plan.checklist.Add(line)
+	s.result.Rule = s.plan.Schedule.Script.Rule
+	s.result.Line = line
+}
+
 // failRule ends the subtest of a rule whose run has failed. One bug fails many rules, so only the first failure of a
 // kind is printed in full.
 func (s *searching) failRule(failure message) {
 	s.t.Helper()
 	list := s.plan.checklist
 	rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
-	result := checklist.Violated
+	line := checklist.Line{Result: checklist.NotReached}
 	switch {
 	case failure.Reach != nil && failure.Reach.Why != "":
-		result = checklist.NotReached
-		s.t.Log("the run failed outside the situation of this rule: " + failure.Reach.Why)
-	case failure.Identity.Kind != "" && !rule.IsViolatedBy(rules.Failure{Symptom: failure.Identity.Kind}):
-		result = checklist.NotReached
-		s.t.Log("the script of this rule was running, but the failure need not contradict the rule")
+		line.Why = "the run failed outside the situation of this rule: " + failure.Reach.Why
+	case failure.Identity.Kind == "":
+		line.Why = "the run has left no history, so nothing shows the situation of this rule"
+	case !rule.IsViolatedBy(rules.Failure{Symptom: failure.Identity.Kind}):
+		line.Why = "the script of this rule was running, but the failure need not contradict the rule"
+	default:
+		line.Result = checklist.Violated
 	}
-	list.Add(checklist.Line{Result: result})
+	s.addLine(line)
+	if line.Why != "" {
+		s.t.Log(line.Why)
+	}
 	if first, isShown := list.shown[failure.signature()]; isShown {
+		s.result.Failure = &subtests.Failure{Signature: failure.signature()}
 		s.t.Fatalf("it fails in the same way as %s\nrepeat: %s", first, repeatLine(s.t, s.plan, failure.Seed))
 	}
 	list.shown[failure.signature()] = rule.Name

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -34,14 +35,11 @@ type savedPlan struct {
 	MinOK         int           `yaml:"min-ok"`
 }
 
-// stacksFile has the stacks of the nodes that did not answer.
-const stacksFile = "goroutines.txt"
-
-// report saves a seed that has failed, and returns what a person must know.
-func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) string {
+// report saves a seed that has failed, and returns what a person must know. path is empty if it was not saved.
+func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) (text, path string) {
 	repeat := repeatLine(t, plan, o.Seed)
 	name, now := strings.ReplaceAll(t.Name(), "/", "-"), time.Now()
-	path, err := rundir.NewTimeDirectory(runsDirectory(), name, now)
+	path, err := rundir.NewTimeDirectory(subtests.RunsDirectory(), name, now)
 	dir := rundir.Directory(path)
 	if err == nil {
 		facts := rundir.NewFacts(dir, fmt.Sprintf("seed-%d", o.Seed), now, o.Nodes)
@@ -51,12 +49,13 @@ func (o *outcome) report(t *testing.T, plan *Plan, j *rundir.Judgement) string {
 	report := dir.Report()
 	if err != nil {
 		report = "none: " + err.Error()
+		path = ""
 	}
 	stacks := o.stacks(decisionOf(j))
 	if stacks != "" && err == nil {
-		stacks += "\nall stacks: " + filepath.Join(path, stacksFile)
+		stacks += "\nall stacks: " + filepath.Join(path, subtests.StacksFile)
 	}
-	return fmt.Sprintf("%s%s\nreport: %s\nrepeat: %s", decisionOf(j), stacks, report, repeat)
+	return fmt.Sprintf("%s%s\nreport: %s\nrepeat: %s", decisionOf(j), stacks, report, repeat), path
 }
 
 // save writes a run directory like that of a real run, with the judgement that failed the test.
@@ -76,7 +75,7 @@ func (o *outcome) save(ctx context.Context, run *rundir.Run, plan *Plan, name st
 		logs[filepath.Join(dir.Node(node), "node.log")] = lines
 	}
 	if o.Blocked != "" {
-		logs[filepath.Join(string(dir), stacksFile)] = []string{o.Blocked}
+		logs[filepath.Join(string(dir), subtests.StacksFile)] = []string{o.Blocked}
 	}
 	if err := errors.Join(rundir.SavePlan(dir.Plan(), saved, run.Facts.Command), run.Save(logs)); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
@@ -74,6 +75,7 @@ type searching struct {
 	alone        atomic.Bool
 	shrinkBudget time.Duration
 	began        time.Time
+	result       subtests.Result // for checker lab
 
 	mu         sync.Mutex
 	tally      tally.Tally
@@ -92,6 +94,7 @@ func (s *searching) until(limit time.Duration) (context.Context, context.CancelF
 // all tries the seeds of the plan, and decides the test.
 func (s *searching) all() {
 	s.t.Helper()
+	defer s.publish()
 	failure := s.withinBudget(s.plan)
 	if s.plan.checksSetup {
 		s.finishSetup(failure)
@@ -176,6 +179,9 @@ func (s *searching) finish(failure message) {
 	took := time.Since(s.began)
 	tried := s.describe(took)
 	verdict := s.tally.Verdict()
+	if failure.Failure == "" {
+		s.result.Verdict = verdict
+	}
 	switch {
 	case s.plan.Expect != "" && failure.Checker == s.plan.Expect:
 		s.t.Logf("as expected:\n%s", failure.Failure)

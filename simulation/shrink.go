@@ -54,6 +54,7 @@ type failed struct {
 func (s *searching) explain(m message) string {
 	s.t.Helper()
 	if m.Checker == "" { // it hangs or cannot run
+		s.result.Failure = s.failureOf(s.plan, m)
 		return m.Failure
 	}
 	if s.shrinkBudget > 0 { // the log of a test is lost if something ends its process
@@ -77,9 +78,12 @@ func (s *searching) explain(m message) string {
 }
 
 func (s *searching) describeFailure(f failed) string {
+	s.result.Failure = s.failureOf(f.plan, f.message)
+	s.result.Failure.Again = f.again.Text
 	text := f.Failure
 	if s.hooked {
-		text += "\ndebug: " + debugLine(s.t, f.plan, f.Seed)
+		s.result.Failure.Debug = debugLine(s.t, f.plan, f.Seed)
+		text += "\ndebug: " + s.result.Failure.Debug
 	}
 	return text + "\nagain: " + f.again.Text
 }

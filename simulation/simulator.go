@@ -54,8 +54,12 @@ type message struct {
 	Unfit      string // what the servers lack for the workload
 	decision
 	Failure string // for people; empty: the seed did not fail
-	History replay.Record
-	Reach   *rules.Reach // of a script
+	// Dir, Output and Excerpt repeat parts of Failure: the run directory, the file with the output, and the stacks of a
+	// seed that has crashed or hangs.
+	Dir, Output, Excerpt string
+	Hangs                bool
+	History              replay.Record
+	Reach                *rules.Reach // of a script
 }
 
 const (
@@ -178,7 +182,7 @@ func (w wanted) message(t *testing.T, plan *Plan, one *outcome) message {
 	if m.Failed && (w.Checker == "" || w.Checker == m.Checker) && isWantedKind {
 		m.Failure = m.String() + one.stacks(m.decision)
 		if w.Report && m.judgement != nil {
-			m.Failure = one.report(t, plan, m.judgement)
+			m.Failure, m.Dir = one.report(t, plan, m.judgement)
 		}
 	}
 	if m.Failure != "" || w.History {

@@ -26,21 +26,24 @@ func TestAnUnchangedTreeOfTheCourseGetsItsChecklist(t *testing.T) {
 			t.Errorf("%q ends with %d, want %d and %s:\n%s", args, got, status, want, c.out.String())
 		}
 	}
-	lab(0, `installed a snapshot from the leader.*PASS: TestCapsizeRules/snapshot-is-durable.*6.5840/raft1`)
+	lab(0, `src/raft1 with Capsize.*held +snapshot-is-durable.*installed a snapshot from the leader.*\nVALID  \d+ rules: `)
 	changed := command(t, tree, nil, "git", "ls-files", "--modified", "--others")
 	if changed != "src/raft1/capsize_test.go" {
 		t.Errorf("these files have changed: %s", changed)
 	}
 
-	// The other layout gets a bug: a restart forgets the vote.
+	// The other layout loses its go.mod, as the trees of 2020 have none, and gets a bug: a restart forgets the vote.
+	if err := os.Remove(filepath.Join(tree, "src", "go.mod")); err != nil {
+		t.Fatal(err)
+	}
 	source := filepath.Join(tree, "src", "raft", "raft.go")
 	const restored = "\trf.commit = rf.Base\n"
-	write(t, source, strings.Replace(read(t, source), restored, restored+"\trf.Vote = -1\n", 1))
-	lab(1, `INVALID.*repeat: CAPSIZE_SEED=1 GOWORK=.*in the same way as vote-survives-restart.*`+
-		`FAIL: TestCapsizeRules/vote-survives-restart.*\n2 rules: 0 held, 2 violated[^\n]*\n$`,
+	write(t, source, strings.NewReplacer(restored, restored+"\trf.Vote = -1\n", "6.5840/", "../").Replace(read(t, source)))
+	lab(1, `2 rules: 0 held, 2 violated.*\nINVALID .*\n1\. .* in 2 tests.*report .*report.html\n`+
+		` *rerun .* lab \S+/src/raft -- -run '[^\n]*vote-survives-restart\$'\n`,
 		"src/raft", "--", "-run", "Rules/vote-survives-(restart|power-loss)")
 
 	write(t, source, read(t, source)+"var broken int = \"\"\n")
-	lab(64, `does not build:.*raft.go:\d+`, "src/raft")
+	lab(64, `does not build:.*src/raft/raft.go:\d+`, "src/raft")
 	lab(64, "a tree of the course", "src/labrpc")
 }

@@ -189,6 +189,11 @@ func (o *Overlay) OwnRoot() string {
 	return o.root
 }
 
+// Toolchain returns the go command that takes [Overlay.Flag], and the environment variables that it needs.
+func (o *Overlay) Toolchain() (program string, variables []string) {
+	return filepath.Join(o.root, "bin", "go"), []string{"GOROOT=" + o.root, "GOTOOLCHAIN=local"}
+}
+
 // ListEnv returns the environment variables that make "go list" use the same toolchain as [Overlay.Go].
 func (o *Overlay) ListEnv() []string {
 	if !o.toolchain.selected {
@@ -230,9 +235,10 @@ func (o *Overlay) Go(ctx context.Context, c Command) error {
 
 func (o *Overlay) command(ctx context.Context, c Command, flags ...string) *exec.Cmd {
 	arguments := slices.Concat(c.Args[:1], flags, c.Args[1:])
-	command := exec.CommandContext(ctx, filepath.Join(o.root, "bin", "go"), arguments...)
+	program, variables := o.Toolchain()
+	command := exec.CommandContext(ctx, program, arguments...)
 	command.Dir = c.Dir
-	command.Env = slices.Concat(command.Environ(), c.Env, []string{"GOROOT=" + o.root, "GOTOOLCHAIN=local"})
+	command.Env = slices.Concat(command.Environ(), c.Env, variables)
 	command.WaitDelay = time.Second
 	return command
 }
