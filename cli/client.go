@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 var (
@@ -70,11 +72,23 @@ func (c *clientProgram) keysWithInstall() string {
 		"install: [" + strings.Join(c.install, ", ") + "]\n"
 }
 
+// keysFor returns the keys to put into an existing system file. A file can have only one install command.
+func (c *clientProgram) keysFor(system string) string {
+	text, _ := yamlfile.Read(system) // A run says what is wrong with the file.
+	if len(c.install) == 0 || !installKey.MatchString(string(text)) {
+		return c.keysWithInstall()
+	}
+	return c.keys + "\nThe file has an install command. Make it also run this one, for example from a script:\n  " +
+		strings.Join(c.install, " ") + "\n"
+}
+
+var installKey = lazy.Compile(`(?m)^["']?install["']? *:`)
+
 // fileBeside returns the program's file for a system file. One that exists is not changed, so its user gets the keys.
 func (c *clientProgram) fileBeside(system string, exists bool) projectFile {
 	next := "replace its HTTP requests by the calls of your library"
 	if exists {
-		next += ", and put this into " + system + ":\n\n" + c.keysWithInstall()
+		next += ", and put these keys into " + system + ", in place of those with the same names:\n\n" + c.keysFor(system)
 	}
 	return projectFile{path: filepath.Join(filepath.Dir(system), c.path), text: c.text, next: next}
 }

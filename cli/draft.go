@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/draft"
+	"github.com/capsize-raft/capsize/internal/lab"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -86,4 +87,23 @@ func describeDraft(out io.Writer, path string, drafted *draft.Draft) {
 		fmt.Fprintf(out, "\nCheck the guesses, and then run: %s conform --system %s --nodes %d\n",
 			reports.Program(), reports.ShellWord(path), drafted.Nodes)
 	}
+}
+
+// leadToLab names checker lab if the working directory has the Raft of a course. It reports whether that makes a draft
+// pointless, because neither a compose file nor a proto file describes a server.
+func leadToLab(out io.Writer) (isOnlyLab bool) {
+	dir := lab.Find(".")
+	if !lab.IsInCourse(dir) {
+		return false
+	}
+	fmt.Fprintf(out, "%s has the Raft of a lab of MIT's course 6.5840. Test it without a system file:\n\n  %s lab\n\n",
+		words.Printable(dir), reports.Program())
+	drafted, err := draft.New(draft.Options{Path: defaultSystemFile})
+	isGoMod := func(source string) bool { return filepath.Base(source) == "go.mod" }
+	if err != nil || !lists.All(drafted.Sources, isGoMod) {
+		return false
+	}
+	fmt.Fprintf(out, "No file was created. If you have also written a server, run: %s init %s\n", reports.Program(),
+		defaultSystemFile)
+	return true
 }

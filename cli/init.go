@@ -29,7 +29,8 @@ The file is drafted from the compose file, the proto files and the Go module of
 your repository. What these leave open is marked with FILL-IN, which lists the
 candidates. Nothing is started. If FILE is itself a compose file, system.yaml is
 drafted from that one. In an empty directory, the file is a general example, in
-which FILL-IN marks the invented values.
+which FILL-IN marks the invented values. A lab of MIT's course 6.5840 needs no
+system file, so init leads to checker lab there, unless you name a FILE.
 
 With --client, also create a client program in Python or Go, for a protocol
 other than HTTP and gRPC. You only have to add the calls of your own library.
@@ -69,6 +70,9 @@ func newInit(status *harness.Status) *cobra.Command {
 				return harness.InvalidValue("--system", system, "either this flag or a FILE")
 			}
 			path := append(args, cmp.Or(system, defaultSystemFile))[0]
+			if len(args) == 0 && cmd.Flags().NFlag() == 0 && leadToLab(cmd.OutOrStdout()) {
+				return nil
+			}
 			if version != "" || system != "" && isCheckoutOf(system) {
 				if language != "" || node != "" {
 					return &harness.UsageError{Reason: "--client and --node are for a system file, not for a built-in system"}

@@ -196,3 +196,39 @@ func TestInitDraftsFromTheComposeFileThatItIsGiven(t *testing.T) {
 		wantInFile(t, "system.yaml", want, "FILL-IN(")
 	}
 }
+
+func TestInitLeadsAStudentToLabAndDraftsOnlyForAServer(t *testing.T) {
+	course := map[string]string{
+		"store/src/raft/raft.go": "package raft\nfunc Make() {}", "store/src/labrpc/labrpc.go": "package labrpc",
+		"store/src/go.mod": "module course", "store/src/scratch.go": "package main\nfunc main() {}",
+	}
+	for line, wantsFile := range map[string]bool{"init": false, "init system.yaml": true} {
+		err := initIn(t, course, strings.Fields(line)...)
+		if _, missing := os.Stat("system.yaml"); err != nil || (missing == nil) != wantsFile {
+			t.Errorf("%s: %v, and the file: %v", line, err, missing)
+		}
+	}
+	course["store/compose.yaml"] = "services: {a1: {image: a}, a2: {image: a}}"
+	if err := initIn(t, course, "init"); err != nil {
+		t.Fatal(err)
+	}
+	wantInFile(t, "system.yaml", "image: a")
+	var out strings.Builder
+	if leadToLab(&out); !strings.Contains(out.String(), " lab\n") {
+		t.Errorf("init does not name checker lab:\n%s", out.String())
+	}
+}
+
+func TestAFileThatHasAnInstallCommandIsNotOfferedAnother(t *testing.T) {
+	client := clientPrograms["go"]
+	for text, wantsKey := range map[string]bool{"name: a\ninstall: [make]\n": false, "name: a\n# install: [make]\n": true} {
+		path := filepath.Join(t.TempDir(), "system.yaml")
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		keys := client.keysFor(path)
+		if strings.Contains(keys, "\ninstall:") != wantsKey || !strings.Contains(keys, "capsize-client/main.go") {
+			t.Errorf("%q is offered:\n%s", text, keys)
+		}
+	}
+}

@@ -47,9 +47,11 @@ var (
 		`timeout_?now|heartbeat|^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
 	adminMethod = lazy.Compile(`(?i)join|leave|peer|member|voter|learner|cluster|leader|snapshot|health|liveness|` +
 		`readiness|ping|metric|suspend|shutdown|crash|partition|isolate|internal|admin|debug|(add|remove)_?(node|server)`)
-	getMethod = lazy.Compile(`(?i)get|read|query|lookup|range|fetch`)
-	// readMethod matches the reads of an application.
-	readMethod = lazy.Compile(`(?i)^(get|list|read|query|lookup|range|fetch|find|search|scan|describe|count)`)
+	wordEnd = lazy.Compile(`([a-z\d])([A-Z])|([A-Z])([A-Z][a-z])`)
+	// readWord and changeWord match a word in the name of a method. A noun such as "list" is a verb only at its start.
+	readWord = lazy.Compile(`^(list|search|describe|count|show|view|peek|has|is|exists?)_|` +
+		`(^|_)(get|read|query|lookup|range|fetch|find|scan)_`)
+	changeWord = lazy.Compile(`^(mark|save|create|add|set|put|update|delete|remove)_|_(and|or)_|^fetch_add_`)
 	putMethod  = lazy.Compile(`(?i)put|set|write|store|insert|propose`)
 	// conditional matches the names of methods that do more than a plain read or write.
 	conditional = lazy.Compile(`Compare|If[A-Z]|And[A-Z]|NX|Batch|Multi|Txn`)
@@ -118,13 +120,12 @@ func (a *api) classify() {
 	var gets, puts []method
 	for _, m := range unary {
 		name := string(m.Name())
-		request := fieldsOf(m.Input())
-		answer := fieldsOf(m.Output())
+		request, answer := fieldsOf(m.Input()), fieldsOf(m.Output())
 		isPlain := request.find(keyField) != nil && !conditional.MatchString(name)
 		switch {
 		case len(request) == 0 && leaderTemplate(answer) != "":
 			a.statuses = append(a.statuses, m)
-		case isPlain && getMethod.MatchString(name) && answer.find(valueField) != nil:
+		case isPlain && isRead(m) && len(answer.values()) > 0:
 			gets = append(gets, m)
 		case isPlain && putMethod.MatchString(name) && request.find(valueField) != nil:
 			puts = append(puts, m)
@@ -142,11 +143,18 @@ func (a *api) classify() {
 		a.requests = a.requests[:min(len(a.requests), maxListed)]
 		return
 	}
-	rank(a.puts, func(m method) bool { return !isAdministrative(m) })
-	a.gets = rank(gets, func(m method) bool { return !weakWord.MatchString(string(m.Name())) })
-	rank(a.gets, isBeside(a.puts[0]), func(m method) bool { return strictWord.MatchString(string(m.Name())) })
+	lists.Rank(a.puts, func(m method) bool { return !isAdministrative(m) })
+	slices.SortStableFunc(gets, func(a, b method) int { return len(a.Name()) - len(b.Name()) }) // Get precedes FastGet.
+	a.gets = lists.Rank(gets, func(m method) bool { return !weakWord.MatchString(string(m.Name())) })
+	lists.Rank(a.gets, isBeside(a.puts[0]), func(m method) bool { return strictWord.MatchString(string(m.Name())) })
 	a.puts = lists.Filter(a.puts, func(put method) bool { return slices.ContainsFunc(a.gets, isBeside(put)) })
 	a.requests = slices.Concat(a.gets, a.puts)
+}
+
+// isRead reports whether a method is named like one that changes nothing, as FastGet is and GetOrCreate is not.
+func isRead(m method) bool {
+	name := strings.ToLower(wordEnd.ReplaceAllString(string(m.Name()), "${1}${3}_${2}${4}")) + "_"
+	return readWord.MatchString(name) && !changeWord.MatchString(name)
 }
 
 func isAdministrative(m method) bool {
@@ -163,8 +171,6 @@ func signature(m method) string {
 	if m.IsStreamingClient() || m.IsStreamingServer() {
 		return protofiles.MethodName(m) + " is a stream, which a system file cannot call."
 	}
-	describe := func(message protoreflect.MessageDescriptor) string {
-		return cmp.Or(few(lists.Map(fieldsOf(message), func(f field) string { return f.path })), "nothing")
-	}
-	return fmt.Sprintf("%s takes %s, and returns %s.", protofiles.MethodName(m), describe(m.Input()), describe(m.Output()))
+	return fmt.Sprintf("%s takes %s, and returns %s.", protofiles.MethodName(m),
+		cmp.Or(few(fieldsOf(m.Input()).paths()), "nothing"), cmp.Or(few(fieldsOf(m.Output()).paths()), "nothing"))
 }

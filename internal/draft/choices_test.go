@@ -28,7 +28,7 @@ const (
 	twoDirs = "== a/t.proto\nmessage T {}\n== b/t.proto\nmessage T {}"
 )
 
-// choice has a repository, a pattern that its draft or its notes must have, and perhaps one that they must not have.
+// choice has a repository, a pattern that its draft must have, and perhaps one that they must not have.
 type choice struct{ archive, want, not string }
 
 func testChoices(t *testing.T, choices map[string]choice) {
@@ -38,7 +38,8 @@ func testChoices(t *testing.T, choices map[string]choice) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		text := commentOrBlank.ReplaceAllString(drafted.Text, "") + strings.Join(drafted.Notes, "\n")
+		text := commentOrBlank.ReplaceAllString(drafted.Text, "") + strings.Join(drafted.Notes, "\n") +
+			strings.Join(commentOrBlank.FindAllString(drafted.Text, -1), "")
 		if !regexp.MustCompile(c.want).MatchString(text) || c.not != "" && regexp.MustCompile(c.not).MatchString(text) {
 			t.Errorf("%s: want %q and not %q in\n%s", name, c.want, c.not, text)
 		}
@@ -83,7 +84,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"an ID that no peer lists": {
 			"== compose.yaml\nservices: {a1: {image: a, command: -p a2:70 -i a1}, a2: {image: a, command: -p a1:70 -i a2}}",
-			`confirm-settings: .*accepts the names n1`, "",
+			`confirm-names: .*accepts the names n1`, "",
 		},
 		"names without a number in a list": {
 			"== compose.yaml\nservices: {kv-a: &n {image: a, environment: {ALL: 'kv-a,kv-b,kv-c'}}, kv-b: *n, kv-c: *n}",
@@ -91,7 +92,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"a name that may be an ordinary word": {
 			"== compose.yaml\nservices: {red: &n {image: a, environment: {FIRST: red}}, blue: *n, green: *n}",
-			`confirm-settings: .*remains in FIRST`, "",
+			`confirm-service-in-first: .*remains in FIRST`, "",
 		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
@@ -102,7 +103,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			"== compose.yaml\nservices: {a1: {image: a, command: -j a2:82}, a2: {image: a, command: -j a1:81}}",
 			`number: FILL-IN\(81 once`, "",
 		},
-		"a port that no peer dials": {nodesWith("image: kv, ports: [80]", ""), `confirm-settings: .*peer: true marks`, ""},
+		"a port that no peer dials": {nodesWith("image: kv, ports: [80]", ""), `confirm-ports: `, ""},
 		"a number that may be no port": {
 			nodesWith(`image: kv, ports: [80], environment: {JSON: '{"size":128}'}`, ""), `client: {number: 80`, "number: 128",
 		},
@@ -111,10 +112,10 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"a server that may ignore its volume and its settings": {
 			nodesWith(linked, "") + "== src/demo/Main.hs\nlisten s",
-			`(?s)data: /data\n.*confirm-settings: .*clients use the first.*durable data in /data;.*its peers from`, "",
+			`(?s)data: /data\n.*confirm-ports: .*confirm-data: .*/data.*confirm-settings: `, "",
 		},
 		"an image that the repository builds": {
-			nodesWith(built, "") + "== Dockerfile\nFROM kv", `confirm-settings: .*build step;.*durable data in /data;`, "",
+			nodesWith(built, "") + "== Dockerfile\nFROM kv", `(?s)confirm-build: .*confirm-data: `, "",
 		},
 		"a server beside a foreign image": {
 			nodesWith(linked+", command: -v", "") + module + "var _ net.Conn", `package: FILL-IN`, "",
@@ -128,14 +129,13 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		"a library that is not used": {
 			"== go.mod\ngithub.com/hashicorp/raft v1 // indirect\n== m.go" + program, "", "one-a",
 		},
-		"a server that may bind other ports than its flags name": {
-			module + `var a = flag.String("api", ":80", "listen")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
-			`ports: 'FILL-IN`, "",
+		"unchanged names": {"== compose.yaml\nservices: {n1: {image: a, command: -i n1}, n2: {image: a, command: -i n2}}", "Node", "-names"},
+		"loose programs":  {module + "== cmd/kv/other.go" + program + "== b/main.go" + program, "package: ./b\n", ""},
+		"flags and routes": {
+			module + "var a = flag.String(\"addr\", \":80\", `the \"address\"\nto bind`)\nhttp.Handle(\"GET /k/{key}\", nil)",
+			`(?s)share a port.*--addr: ":80".*routes GET /k/{key}`, "",
 		},
-		"a flag with a port for Raft": {
-			module + `var a = flag.String("api", ":80", "a")` + "\n" + `var b = flag.Int("raft-port", 70, "b")`,
-			`ports: {client: {number: 8080}, peer:`, "",
-		},
+		"an unused Dockerfile": {nodesWith(linked, "") + "== Dockerfile\nFROM a", "data:", "Dockerfile"},
 	})
 }
 
@@ -143,7 +143,7 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 	testChoices(t, map[string]choice{
 		"two reads":    {storeWith("rpc StrongGet(Read) returns (Reply);", "", "", ""), `\(KV/StrongGet or KV/Get\)`, ""},
 		"a stale read": {storeWith("rpc GetStale(Read) returns (Reply);", "", "", ""), `method: KV/Get\n`, ""},
-		"half a store": {storeWith("", "", "", "service A { rpc Get(Read) returns (Reply); }"), `method: KV/Get\n`, "A/Get"},
+		"half a store": {storeWith("", "", "", "service A { rpc Get(Read) returns (Reply); }"), `method: KV/Get\n`, "d: .*A/Get"},
 		"a strict level": {
 			storeWith("", "Level how = 2;", "", "enum Level { ANY = 0; STRONG = 1; }"), `"how": "STRONG"`, "body: .*FILL-IN",
 		},
@@ -168,10 +168,19 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, "",
 		},
 		"a flag of success": {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
-		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `confirm-protos: .*apart by leader`, ""},
-		"an unset field":    {storeWith("", "int32 version = 2;", "", ""), `confirm-protos: .*about version`, ""},
+		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `confirm-answers: .*apart by leader`, ""},
+		"an unset field":    {storeWith("", "int32 version = 2;", "", ""), `confirm-bodies: .*about version`, ""},
 		"only a stale read": {
-			strings.Replace(storeWith("", "", "", ""), "Get(", "GetLocal(", 1), `confirm-protos: .*GetLocal`, "",
+			strings.Replace(storeWith("", "", "", ""), "Get(", "GetLocal(", 1), `confirm-consistency: .*GetLocal`, "",
+		},
+		"a value with another name": {
+			strings.Replace(storeWith("rpc QuickGet(Read) returns (Reply);", "", "bool is_leader = 2;", ""), "value = 1", "text = 1", 1),
+			`(?s)\(KV/Get or KV/QuickGet\).*not .Answer.is_leader.*value: FILL-IN\(text if`, "  changes:",
+		},
+		"reads of an application": {
+			"== a.proto\nsyntax = \"proto3\"; message M { string id = 1; } service A { rpc BatchGetJobs(M) returns (M);" +
+				"rpc GetOrCreate(M) returns (M); rpc MarkRead(M) returns (M); rpc Listen(M) returns (M); }",
+			`reads of docs/application.md are A/BatchGetJobs\)`, "",
 		},
 		"a server with sockets": {storeWith("", "", "", "") + "== kv.cc\nbind(s);", "confirm-protos", ""},
 		"one method for all commands": {

@@ -33,12 +33,6 @@ type cluster struct {
 	fixed []string
 	// knowsPeers is true if a template names another node.
 	knowsPeers bool
-	// assumptions say what must be true for the values that the repository does not settle.
-	assumptions []string
-}
-
-func (c *cluster) assume(format string, args ...any) {
-	c.assumptions = lists.AppendNew(c.assumptions, fmt.Sprintf(format, args...))
 }
 
 // read collects the hosts and the settings of the nodes.
@@ -91,7 +85,7 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	}
 	volumes, copies := w.sortMounts(c)
 	w.findConfigs(c)
-	ports := c.findPorts(api)
+	ports := w.findPorts(c, api)
 	w.writeImage(c)
 	if source := w.findBuiltInHosts(c); source != "" {
 		w.writeAliases(c, source)
@@ -110,9 +104,8 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	w.writeFiles(c, copies)
 	w.writeFormation(c)
 	if w.hasServer {
-		c.assume("a node learns its identity and its peers from this file, even if their number or IP addresses change")
+		w.assume("settings", "a node takes the members of its cluster from this file, and not from its code")
 	}
-	w.confirm("settings", c.assumptions...)
 }
 
 // wrapper matches a command line that does not begin with the program of a node, or that is unknown.
@@ -135,10 +128,10 @@ func (w *writer) writePackage(c *cluster, p *goProgram) {
 // confirmServices says which services are the nodes and what is left out, and asks if there is another reading.
 func (w *writer) confirmServices(c *cluster) {
 	if len(c.rivals) > 0 {
-		w.confirm("compose-file", c.source+" has the cluster; otherwise run checker init with "+oneOf(c.rivals))
+		w.assume("compose-file", "%s has the cluster; otherwise run checker init with %s", c.source, oneOf(c.rivals))
 	}
 	if doubt := c.project.Doubt(c.nodes); doubt != "" {
-		w.confirm("services", "the cluster consists of "+few(c.Names)+"; "+doubt)
+		w.assume("services", "the cluster consists of %s; %s", few(c.Names), doubt)
 	}
 	w.note("The nodes come from %s in %s. A run names them and their hosts n1, n2 and so on.", few(c.Names), c.source)
 	others := lists.Filter(c.project.Services, func(s compose.Service) bool { return !slices.Contains(c.Names, s.Name) })
@@ -147,7 +140,7 @@ func (w *writer) confirmServices(c *cluster) {
 	}
 	for _, node := range c.nodes {
 		if needed := node.Needed(others); len(needed) > 0 {
-			c.assume("the nodes work without %s, which a run does not start", few(needed))
+			w.assume("without-"+needed[0], "the nodes work without %s, which a run does not start", few(needed))
 		}
 		if len(node.Unused) > 0 {
 			w.note("These settings of the services are not used: %s.", lists.And(node.Unused))
@@ -169,7 +162,7 @@ func (w *writer) writeImage(c *cluster) {
 			w.comment("", "Add runs to .dockerignore, or the results of each run may cause a new build.")
 		}
 		image = cmp.Or(image, w.name+":capsize")
-		c.assume("the Dockerfile needs no earlier build step")
+		w.assume("build", "the Dockerfile needs no earlier build step")
 	}
 	origins := lists.Map(c.nodes, func(s compose.Service) string {
 		return cmp.Or(strings.Join(w.buildCommand(s.Build, image), " "), s.Image)
@@ -219,14 +212,15 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 		c.fixed = lists.AppendNew(c.fixed, name)
 	}
 	if t.IsReordered {
-		c.assume("the order of the peers in %s does not matter", name)
+		w.assume("order-in-"+name, "the order of the peers in %s does not matter", name)
 	}
 	c.knowsPeers = c.knowsPeers || strings.Contains(t.Text, ".Peers") || strings.Contains(t.Text, ".Others")
-	if strings.Contains(t.Text, ".Node}}") {
-		c.assume("the program accepts the names n1, n2 and so on, which .Node gives, instead of %s", few(c.Names))
+	keepsNames := c.Names[0] == "n1" && c.Names[len(c.Names)-1] == fmt.Sprint("n", len(c.Names))
+	if strings.Contains(t.Text, ".Node}}") && !keepsNames {
+		w.assume("names", "the program accepts the names n1, n2 and so on, which .Node gives, instead of %s", few(c.Names))
 	}
 	if slices.ContainsFunc(c.Names, func(own string) bool { return c.Mentions(t.Text, slices.Index(c.Names, own)) }) {
-		c.assume("the name of a service that remains in %s does not refer to a node", name)
+		w.assume("service-in-"+name, "the name of a service that remains in %s does not refer to a node", name)
 	}
 	if len(lists.Set(loopback.FindAllString(t.Text, -1))) > 1 {
 		// Each node has a network of its own in a run, so such a list cannot lead to its peers.
@@ -263,7 +257,7 @@ func (w *writer) writeArguments(c *cluster) {
 	if !lists.AllEqual(hasEntrypoint) {
 		w.line("  - %s", gap("the entry point of the image for the nodes whose service does not replace it"))
 	} else if !lists.AllEqual(hasCommand) && !hasEntrypoint[0] {
-		c.assume("the services without a command do not need the CMD of the image")
+		w.assume("command", "the services without a command do not need the CMD of the image")
 	}
 	for _, argument := range c.arguments {
 		for word := range strings.SplitSeq(w.template(c, argument, ""), pattern.Break) {

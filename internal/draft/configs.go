@@ -80,7 +80,7 @@ func (w *writer) addConfig(c *cluster, target string, sources []string) bool {
 	for _, source := range sources {
 		text, err := compose.ReadText(source)
 		isText := utf8.ValidString(text) && !strings.Contains(text, "\x00") && !strings.Contains(text, "-----BEGIN")
-		if err != nil || !isText || len(text) > maxSettingBytes || !w.repo.contains(source) {
+		if err != nil || !isText || len(text) > maxSettingBytes || !files.IsReallyBelow(source, w.repo.root) {
 			return false
 		}
 		texts = append(texts, compose.WithoutReferences(text))

@@ -1,9 +1,7 @@
 package draft
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -80,22 +78,4 @@ func choose(candidates []string) string {
 		return scalar(candidates[0])
 	}
 	return gap(oneOf(candidates))
-}
-
-// confirm writes one gap for assumptions on which many values depend, if there are any. Its key is not part of a
-// finished file.
-func (d *document) confirm(subject string, assumptions ...string) {
-	if len(assumptions) > 0 {
-		d.line("\nconfirm-%s: %s", subject, gap("remove this line if "+strings.Join(assumptions, "; and if ")))
-	}
-}
-
-// rank sorts candidates by signs that speak for them, the strongest sign first. It returns those that no sign tells
-// from the likeliest, so the repository allows one reading if there is only one.
-func rank[E any](candidates []E, signs ...func(E) bool) (best []E) {
-	compare := func(a, b E) int {
-		return cmp.Or(lists.Map(signs, func(holds func(E) bool) int { return lists.TrueFirst(holds(a), holds(b)) })...)
-	}
-	slices.SortStableFunc(candidates, compare)
-	return lists.Filter(candidates, func(e E) bool { return compare(e, candidates[0]) == 0 })
 }

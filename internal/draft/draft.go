@@ -65,6 +65,8 @@ type writer struct {
 	// hasServer is true if the repository has the code of a server. That code may ignore any setting or declaration, so
 	// these no longer settle what a node does.
 	hasServer bool
+	// questions has the lines that ask for confirmation, which end the file.
+	questions document
 }
 
 // New returns the draft for the repository around the file. Its text is empty if the repository describes no server.
@@ -128,13 +130,21 @@ func (w *writer) finish(header string) (*Draft, error) {
 		intro.line("#")
 		intro.comment("", "%s", note)
 	}
-	w.Text = intro.String() + w.String()
+	w.Text = intro.String() + w.String() + w.questions.String()
 	var root yaml.Node
 	if err := yaml.Unmarshal([]byte(w.Text), &root); err != nil {
 		return nil, fmt.Errorf("the draft is not valid YAML, which is a bug in the checker: %w", err)
 	}
 	w.Gaps = gaps.Open(&root)
 	return &w.Draft, nil
+}
+
+// assume adds a gap that asks whether one assumption holds, unless an earlier one has the same subject.
+func (w *writer) assume(subject, format string, args ...any) {
+	key := "\nconfirm-" + plainName(subject) + ":"
+	if !strings.Contains(w.questions.String(), key) {
+		w.questions.line("%s %s", key, gap("remove this line if "+fmt.Sprintf(format, args...)))
+	}
 }
 
 func (w *writer) note(format string, args ...any) {
@@ -156,12 +166,7 @@ func (w *writer) relative(path string) string {
 }
 
 // few joins the first names of a list for a sentence, and counts the others.
-func few(names []string) string {
-	if len(names) > maxNamed {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
-	}
-	return lists.And(names)
-}
+func few(names []string) string { return lists.AndAtMost(names, maxNamed) }
 
 var nonAlphanumeric = lazy.Compile(`[^a-z0-9]+`)
 

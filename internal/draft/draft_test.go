@@ -30,7 +30,10 @@ func draftOf(t *testing.T, archive string) (*Draft, error) {
 
 var commentOrBlank = regexp.MustCompile(`(?m)^ *(#.*)?\n`)
 
-// The command "nodes" prints a draft up to its client, and "all" the whole of it. Both leave out the comments.
+var question = regexp.MustCompile(`(?m)^confirm-[\w-]+`)
+
+// The command "nodes" prints a draft up to its client, and "all" the whole of it. Both leave out the comments, and
+// list the keys of the questions.
 func TestDrafts(t *testing.T) {
 	t.Setenv("FROM_SHELL", "must-not-appear")
 	datadriven.RunTest(t, "testdata/drafts.txt", func(t *testing.T, d *datadriven.TestData) string {
@@ -41,10 +44,11 @@ func TestDrafts(t *testing.T) {
 		if strings.Contains(fmt.Sprint(drafted), "must-not-appear") {
 			t.Errorf("a secret is in %v", drafted)
 		}
-		text := drafted.Text
+		text, _, _ := strings.Cut(drafted.Text, "\nconfirm-")
 		if d.Cmd == "nodes" {
 			text, _, _ = strings.Cut(text, "\nclient:")
 		}
+		text += fmt.Sprint("\n", question.FindAllString(drafted.Text, -1))
 		for name, template := range drafted.Templates {
 			text += "\n== " + name + "\n" + template
 		}
@@ -105,20 +109,4 @@ func FuzzDraft(f *testing.F) {
 			t.Error(err)
 		}
 	})
-}
-
-func TestADraftListsTheFlagsAndTheRoutesOfAProgram(t *testing.T) {
-	drafted, err := draftOf(t, `== go.mod
-== main.go
-package main
-var addr = flag.String("addr", ":80", "where to listen")
-func main() { http.HandleFunc("GET /keys/{key}", nil) }`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{`--addr: ":80"`, "routes GET /keys/{key}", "if clients and peers share a port"} {
-		if !strings.Contains(drafted.Text, want) {
-			t.Errorf("want %q in\n%s", want, drafted.Text)
-		}
-	}
 }

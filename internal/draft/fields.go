@@ -82,6 +82,19 @@ func (list fields) find(name *lazy.Regexp, kinds ...protoreflect.Kind) *field {
 	return nil
 }
 
+// values returns the field of an answer that is named like a value, or else the texts that have no other purpose.
+func (list fields) values() fields {
+	if named := list.find(valueField); named != nil {
+		return fields{*named}
+	}
+	return lists.Filter(list, func(f field) bool {
+		isText := f.Kind() == protoreflect.StringKind || f.Kind() == protoreflect.BytesKind
+		return f.isScalar() && isText && !slices.ContainsFunc([]*lazy.Regexp{idField, errorField, leaderField}, f.is)
+	})
+}
+
+func (list fields) paths() []string { return lists.Map(list, func(f field) string { return f.path }) }
+
 // isOuter reports whether a field describes the whole answer, because it is at its top or in a header.
 func (f field) isOuter() bool { return f.top() == f.path || headerField.MatchString(f.path) }
 
@@ -125,7 +138,7 @@ func (f field) enumValues() (names []string) {
 func (f field) usualValue() string {
 	isStrict := func(name string) bool { return strictWord.MatchString(name) && !weakWord.MatchString(name) }
 	values := f.enumValues()
-	best := rank(values, isStrict)
+	best := lists.Rank(values, isStrict)
 	hasStrictValue := slices.ContainsFunc(values, isStrict)
 	switch {
 	case f.Kind() == protoreflect.BoolKind && isStrict(string(f.Name())):

@@ -77,7 +77,7 @@ func (w *writer) writeFormation(c *cluster) {
 	}) {
 		w.section("%s depends on another node in %s, so the nodes start one after the other.", last.Name, c.source)
 		w.line("start-after: 2s")
-		c.assume("a node is ready for the next one after 2s")
+		w.assume("start-after", "a node is ready for the next one after 2s")
 	}
 	if len(c.fixed) > 0 {
 		w.Nodes = len(c.nodes)

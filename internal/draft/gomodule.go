@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -27,7 +28,6 @@ type goProgram struct {
 }
 
 var (
-	portFlag          = lazy.Compile(`(?i)^\S+ "[\w.]*:\d{2,5}",|^\S*port: "?\d`)
 	clientProgram     = lazy.Compile(`(?i)(client|cli|ctl|bench\w*)$`)
 	settingsFile      = lazy.Compile(`/(cmd|config|serve)/[^/]*(start|serve|run|root|config|flags)[^/]*$`)
 	builtFiles        = lazy.Compile(`(^|/)(\.\.\.|[^/]*\.go)$`)
@@ -37,7 +37,7 @@ var (
 	oneAddressLibrary = lazy.Compile(`github\.com/(hashicorp/raft|lni/dragonboat(/v\d+)?) \S+\s*\n`)
 	// flagDefinition matches a flag of the packages flag and pflag. Its groups are the name, and the default and usage.
 	flagDefinition = lazy.Compile(`(?m)\.(?:String|Bool|Duration|U?[Ii]nt\d*)(?:Slice|Array)?(?:Var)?P?\(` +
-		`(?:&[\w.]+, )?"([\w.-]+)", (.*, .*")\)\s*$`)
+		`(?:&[\w.]+, )?"([\w.-]+)", (.*, (?:.*"|\x60[^\x60]*\x60))\)\s*$`)
 )
 
 // findProgram returns the most likely main package of the repository's Go modules, or nil. The cluster may be nil.
@@ -50,9 +50,12 @@ func (w *writer) findProgram(c *cluster) *goProgram {
 		name, _ := files.RestBelow(dir, w.repo.root)
 		return !helperPath.MatchString(name)
 	}
-	best := rank(dirs, func(dir string) bool { return w.isInImage(dir, c) },
+	best := lists.Rank(dirs, func(dir string) bool { return w.isInImage(dir, c) },
 		func(dir string) bool { return !clientProgram.MatchString(dir) })
-	rank(best, isServer, func(dir string) bool { return serverName.MatchString(filepath.Base(dir)) })
+	isStarted := func(dir string) bool {
+		return c != nil && path.Base(cmp.Or(c.dockerfile.CommandLine(c.nodes[0])...)) == filepath.Base(dir)
+	}
+	lists.Rank(best, isStarted, isServer, func(dir string) bool { return serverName.MatchString(filepath.Base(dir)) })
 	p := &goProgram{dir: best[0], module: w.moduleOf(best[0])}
 	p.candidates = lists.Map(best, func(dir string) string { return dotted(w.relative(dir)) })
 	if !isServer(p.dir) && !w.isInImage(p.dir, c) {
@@ -87,16 +90,19 @@ func isGoSource(name string) bool {
 	return path.Ext(name) == ".go" && !strings.HasSuffix(name, "_test.go")
 }
 
-// mainPackages returns the directories of the programs that belong to a module. A plugin has no function main.
+// mainPackages returns the directories of the programs that belong to a module. A plugin has no function main, and
+// a directory with several of them does not build as a package.
 func (w *writer) mainPackages() (dirs []string) {
+	mains := make(map[string]int)
 	for _, file := range w.repo.find(isGoSource) {
 		text, _ := compose.ReadText(file) // An unreadable file has no function.
 		isIgnored := strings.Contains(text, "build ignore") || strings.Contains(text, "build tools")
 		if dir := filepath.Dir(file); mainFunction.MatchString(text) && !isIgnored && w.moduleOf(dir) != "" {
 			dirs = lists.AppendNew(dirs, dir)
+			mains[dir]++
 		}
 	}
-	return dirs
+	return lists.Filter(dirs, func(dir string) bool { return mains[dir] == 1 })
 }
 
 // moduleOf returns the root of the module that has a directory of the repository, or else "".
@@ -125,9 +131,9 @@ func (w *writer) writeProcess(p *goProgram) {
 		w.writeInstall(nil)
 	} else {
 		program := w.writeBuild(p)
-		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("its arguments if install builds it and it runs one node"))
+		start = fmt.Sprintf("[%s, %s]", scalar("./"+program), gap("its arguments for one node"))
 	}
-	w.writeUsualPorts(p)
+	w.writeUsualPorts()
 	w.section(`Each argument is a template, such as '--id={{.Node}}', '--listen={{.Listen "client"}}' or ` +
 		`'--data={{.Dir}}/data'. A file with template: true can use the same names.`)
 	w.line(commaHint, "client")
@@ -144,19 +150,16 @@ func (w *writer) writeProcess(p *goProgram) {
 	w.line(formHint)
 }
 
-// writeUsualPorts writes the ports of a node, which are a gap if a server's code decides them. The program may be nil.
-func (w *writer) writeUsualPorts(p *goProgram) {
+// writeUsualPorts writes the ports of a node, which are a gap if a server's code decides them.
+func (w *writer) writeUsualPorts() {
 	const shared = "{client: {number: 8080, peer: true}}"
 	const separate = "{client: {number: 8080}, peer: {number: 8081, peer: true}}"
 	w.section("A run chooses free ports if it must, so pass them to the node. Templates refer to them by name.")
-	switch {
-	case p != nil && !w.hasServer && len(lists.Filter(p.flags, portFlag.MatchString)) == 2:
-		w.line("ports: %s", separate)
-	case len(w.repo.find(programSource.MatchString)) == 0:
-		w.line("ports: %s", shared) // An API without a program shows only this port.
-	default:
-		w.line("ports: %s", gap(separate+"; or "+shared+" if clients and peers share a port"))
+	ports := gap(separate + "; or " + shared + " if clients and peers share a port")
+	if len(w.repo.find(programSource.MatchString)) == 0 {
+		ports = shared // An API without a program shows only this port.
 	}
+	w.line("ports: %s", ports)
 }
 
 // writeBuild writes how a Go program gets to the nodes, and returns its name there.

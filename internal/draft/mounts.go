@@ -125,7 +125,7 @@ func (w *writer) addInput(c *cluster, target string, column []compose.Mount) (co
 		return missing
 	}
 	if !isComplete {
-		c.assume("every node may get %s, although only some services mount it", target)
+		w.assume("mount-"+target, "every node may get %s, although only some services mount it", target)
 	}
 	return []fileCopy{{w.relative(sources[0]), target}}
 }
@@ -161,14 +161,16 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 		}
 		isConfigured[candidates[at]] = true
 	}
-	rank(candidates, func(dir string) bool { return isConfigured[dir] }, dataWord.MatchString)
-	w.section("Disk faults reach this directory, and a run starts without data. The candidates come from %s and its "+
-		"Dockerfile. A relative path in the program probably begins at %s", c.source, c.absolute("."))
+	lists.Rank(candidates, func(dir string) bool { return isConfigured[dir] }, dataWord.MatchString)
+	w.section("Disk faults reach this directory, and a run starts without data. The candidates come from %s.", c.source)
+	if c.dockerfile.Exists {
+		w.comment("", "By its Dockerfile, a relative path in the program probably begins at %s", c.absolute("."))
+	}
 	value := choose(candidates)
 	if len(candidates) == 0 || !isConfigured[candidates[0]] && logWord.MatchString(candidates[0]) {
 		value = gap(oneOf(append(candidates, "an absolute path")) + "; remove this line if a node stores nothing")
 	} else if w.hasServer && len(candidates) == 1 {
-		c.assume("the program really keeps all of its durable data in %s", candidates[0])
+		w.assume("data", "the program really keeps all of its durable data in %s", candidates[0])
 	}
 	w.line("data: %s", value)
 }

@@ -49,10 +49,10 @@ var (
 
 // findPorts finds and names the ports of the nodes. The port for clients comes first, and has the number 0 if it is
 // unknown. The API may be nil.
-func (c *cluster) findPorts(a *api) []*port {
-	c.replaceLoopback(c.collectPorts())
+func (w *writer) findPorts(c *cluster, a *api) []*port {
+	w.replaceLoopback(c, c.collectPorts())
 	ports := c.collectPorts()
-	rank(ports, func(p *port) bool { return p.mayServeClients(a.isStore()) },
+	lists.Rank(ports, func(p *port) bool { return p.mayServeClients(a.isStore()) },
 		func(p *port) bool { return a.isStore() && grpcWord.MatchString(p.words) && !p.isDialed },
 		func(p *port) bool { return a == nil && clientWord.MatchString(p.words) },
 		func(p *port) bool { return p.isPublished })
@@ -98,7 +98,7 @@ func (c *cluster) collectPorts() (ports []*port) {
 	}
 	mentions = append(mentions, c.declaredPorts()...)
 	// A mention with the number of every node shows which numbers belong together, so these come first.
-	rank(mentions, func(p *port) bool { return !slices.Contains(p.Numbers, 0) })
+	lists.Rank(mentions, func(p *port) bool { return !slices.Contains(p.Numbers, 0) })
 	for _, mention := range mentions {
 		number := cmp.Or(mention.Numbers...)
 		if number <= 0 || slices.Max(mention.Numbers) > math.MaxUint16 {
@@ -233,7 +233,7 @@ func (c *cluster) occurrencesIn(node int, text string) (found []occurrence) {
 
 // replaceLoopback replaces the addresses that lead to a node through the machine of Compose by that node's own address,
 // because a run publishes no ports.
-func (c *cluster) replaceLoopback(ports []*port) {
+func (w *writer) replaceLoopback(c *cluster, ports []*port) {
 	addresses := make(map[string]string)
 	published := make(map[string]string)
 	for i, node := range c.nodes {
@@ -261,7 +261,7 @@ func (c *cluster) replaceLoopback(ports []*port) {
 		if lists.All(loopback.FindAllStringSubmatch(strings.Join(s.texts, " "), -1), mayMeanItself) {
 			continue
 		}
-		c.assume("the addresses on localhost in %s mean the nodes", s.label())
+		w.assume("localhost-in-"+s.label(), "the addresses on localhost in %s mean the nodes", s.label())
 		for i, text := range s.texts {
 			s.texts[i] = loopback.ReplaceAllStringFunc(text, func(address string) string {
 				_, number, _ := strings.Cut(address, ":")
@@ -293,7 +293,7 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 			number += ", peer: true"
 		}
 		if w.hasServer || !p.isDialed && (p.Name != "client" || p == peer) {
-			c.assume("a node binds these ports, clients use the first, and peer: true marks exactly those that peers use")
+			w.assume("ports", "the key ports is right about which port serves clients and which serve peers")
 		}
 		w.line("  %s: {number: %s}", p.Name, number)
 	}

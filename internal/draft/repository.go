@@ -94,13 +94,6 @@ func (r *repository) find(matches func(name string) bool) []string {
 	return lists.Filter(r.files, func(path string) bool { return matches(filepath.Base(path)) })
 }
 
-// contains reports whether a file exists in the repository, and is not only a link to a file elsewhere.
-func (r *repository) contains(path string) bool {
-	root, rootErr := filepath.EvalSymlinks(r.root)
-	target, err := filepath.EvalSymlinks(path)
-	return rootErr == nil && err == nil && files.IsBelow(target, root)
-}
-
 func (r *repository) servesTests(path string) bool {
 	name, _ := files.RestBelow(path, r.root)
 	return testPath.MatchString(name)
@@ -112,7 +105,7 @@ func (r *repository) composeFiles() []string {
 		return composeName.MatchString(name) && !strings.Contains(name, ".override.")
 	})
 	paths = lists.Filter(paths, IsCompose)
-	rank(paths, func(path string) bool { return !r.servesTests(path) },
+	lists.Rank(paths, func(path string) bool { return !r.servesTests(path) },
 		func(path string) bool { return usualComposeName.MatchString(filepath.Base(path)) })
 	return paths[:min(len(paths), maxComposeFiles)]
 }

@@ -76,18 +76,19 @@ func (w *writer) writeGRPC(a *api) {
 	}
 	w.section("The purposes of the methods and their fields are guessed from their names. " + aboutAnswers)
 	w.line("client:")
-	var assumptions []string
 	if a.isStore() {
 		w.writeCall("  ", "get", a.gets, bodyOf(a.gets[0], keyField, nil, nil), rulesOfGet(a.gets[0]))
 		rules := rulesOfChange(a.puts[0], gap("not-leader if such a write never takes effect; otherwise unknown"))
 		w.writeCall("  ", "put", a.puts, bodyOf(a.puts[0], keyField, valueField, nil), rules)
-		assumptions = storeAssumptions(a.gets[0], a.puts[0])
+		w.askAboutStore(a.gets[0], a.puts[0])
 	} else {
-		assumptions = w.writeApplication(a.requests)
+		w.writeApplication(a.requests)
 	}
 	if w.hasServer || w.repo.servesTests(filepath.Join(filepath.Dir(w.path), a.files[0])) {
-		assumptions = append(assumptions, "every node offers these methods of "+a.files[0]+" to clients over plain gRPC, "+
-			"and its answers mean what the draft takes them for")
+		w.assume("protos", "every node offers these methods of %s to clients over plain gRPC", a.files[0])
+	}
+	if w.hasServer || !a.isStore() {
+		w.assume("answers", "the answers mean what the rules take them for")
 	}
 	if len(a.statuses) > 0 {
 		answer := fieldsOf(a.statuses[0].Output())
@@ -99,11 +100,10 @@ func (w *writer) writeGRPC(a *api) {
 			w.line("  term: %s", term.path)
 		}
 	}
-	w.confirm("protos", assumptions...)
 	used := slices.Concat(a.requests, a.statuses)
 	unused := lists.Filter(a.all, func(m method) bool { return !slices.Contains(used, m) })
 	if len(unused) > 0 {
-		w.section("The draft does not call %d methods, which may serve for status, form or members:", len(unused))
+		w.section("These methods are not called, and may serve for status, form or members:")
 	}
 	for _, m := range unused[:min(len(unused), maxListed)] {
 		w.comment("", "%s", signature(m))
@@ -122,11 +122,11 @@ func (w *writer) writeCall(indent, name string, candidates []method, body string
 	}
 }
 
-// storeAssumptions names what a .proto file does not settle: whether a request may lack a field, and what the values of
+// askAboutStore names what a .proto file does not settle: whether a request may lack a field, and what the values of
 // a field in an answer mean. Only a value, a flag for a missing key and an error that is a message have one reading.
-func storeAssumptions(get, put method) (assumptions []string) {
+func (w *writer) askAboutStore(get, put method) {
 	if weakWord.MatchString(string(get.Name())) {
-		assumptions = append(assumptions, string(get.Name())+" is meant to be linearizable")
+		w.assume("consistency", "%s is meant to be linearizable", get.Name())
 	}
 	var unset, unread []string
 	for _, m := range []method{get, put} {
@@ -143,25 +143,23 @@ func storeAssumptions(get, put method) (assumptions []string) {
 		}
 	}
 	if len(unset) > 0 {
-		assumptions = append(assumptions, "the bodies are right about "+few(unset))
+		w.assume("bodies", "the bodies are right about %s", few(unset))
 	}
 	if len(unread) > 0 {
-		assumptions = append(assumptions, "the rules tell a success, a missing key and a refusal apart by "+few(unread))
+		w.assume("answers", "the rules tell a success, a missing key and a refusal apart by %s", few(unread))
 	}
-	return assumptions
 }
 
 // valueFields has the pattern for the fields that get a new value, which only the changes of an application have.
 var valueFields = map[string]*lazy.Regexp{"changes": lazy.Compile(`.`)}
 
-// writeApplication writes the changes and the reads of a system that is no key-value store, and returns what it has
-// assumed. The names of the methods and their fields are its only evidence.
-func (w *writer) writeApplication(requests []method) (assumptions []string) {
+// writeApplication writes the changes and the reads of a system that is no key-value store, as their names suggest.
+func (w *writer) writeApplication(requests []method) {
 	// An identifier is kept if a change returns it without taking it.
 	keepers := make(map[string]method)
 	groups := make(map[string][]method)
 	for _, m := range requests {
-		if readMethod.MatchString(string(m.Name())) {
+		if isRead(m) {
 			groups["reads"] = append(groups["reads"], m)
 			continue
 		}
@@ -183,10 +181,10 @@ func (w *writer) writeApplication(requests []method) (assumptions []string) {
 				w.line("      keep: {%s}", lists.Join(kept, ", ", func(f field) string { return f.path + ": " + f.path }))
 			}
 		}
-		names := lists.Map(groups[group], func(m method) string { return string(m.Name()) })
-		assumptions = append(assumptions, "the "+group+" of docs/application.md are "+few(names))
+		w.assume(group, "the %s of docs/application.md are %s", group, few(lists.Map(groups[group], protofiles.MethodName)))
 	}
-	return append(assumptions, "their bodies and rules suit the server, and a refused change never takes effect")
+	w.assume("bodies", "the server accepts the bodies of these requests")
+	w.assume("refusals", "a refused change never takes effect")
 }
 
 // bodyOf returns the template of a request, in which the fields with such names get the key and a new value. The
@@ -230,8 +228,11 @@ func rulesOfGet(m method) (rules []string) {
 		means := gap("not-found if only a missing key gives this answer; otherwise not-leader")
 		rules = append(rules, rule("not .Answer."+success.path, means))
 	}
-	value := answer.find(valueField)
+	value := answer.values()[0]
 	selector := value.path
+	if !value.is(valueField) {
+		selector = gap(oneOf(answer.values().paths()) + " if that field has the value")
+	}
 	switch found := outer.find(foundField, protoreflect.BoolKind); {
 	case m.Output().ParentFile().Package() == "google.protobuf":
 		selector = "body" // In JSON, a type such as StringValue is the bare value.
@@ -274,6 +275,9 @@ func refusalRules(answer fields, means string) []string {
 			return []string{rule("not (not .Answer."+f.top()+")", withLeader(means, answer))}
 		}
 	}
+	if leads := answer.outer().find(isLeaderField, protoreflect.BoolKind); leads != nil {
+		return []string{rule("not .Answer."+leads.path, withLeader(means, answer))}
+	}
 	return nil
 }
 
@@ -299,7 +303,7 @@ func failureRules(answer fields, means string) (rules []string) {
 		case f.is(errorField) && f.Kind() == protoreflect.BoolKind:
 			rules = append(rules, rule(".Answer."+f.path, means))
 		case f.is(codeField) && f.isScalar() && f.Kind() != protoreflect.BoolKind:
-			successes := rank(f.enumValues(), successValue.MatchString)
+			successes := lists.Rank(f.enumValues(), successValue.MatchString)
 			success := gaps.Mark(cmp.Or(oneOf(successes), "the code of a success") + "; a missing key needs an earlier rule")
 			if len(successes) == 1 {
 				success = successes[0]

@@ -12,6 +12,13 @@ func IsBelow(path, dir string) bool {
 	return isBelow
 }
 
+// IsReallyBelow reports whether a file exists in a directory, and is not only a link to a file elsewhere.
+func IsReallyBelow(path, dir string) bool {
+	dir, dirErr := filepath.EvalSymlinks(dir)
+	target, err := filepath.EvalSymlinks(path)
+	return dirErr == nil && err == nil && IsBelow(target, dir)
+}
+
 // RestBelow is like [IsBelow], and also returns the rest of the path after the directory, with slashes.
 func RestBelow(path, dir string) (rest string, isBelow bool) {
 	rest, err := filepath.Rel(dir, path)

@@ -3,6 +3,7 @@ package lists
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -37,6 +38,14 @@ func And(names []string) string {
 		return strings.Join(names[:last], ", ") + " and " + names[last]
 	}
 	return strings.Join(names, "")
+}
+
+// AndAtMost is like [And], but only counts the names after the first ones.
+func AndAtMost(names []string, most int) string {
+	if len(names) > most {
+		return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
+	}
+	return And(names)
 }
 
 // TrueFirst compares two booleans for a sort in which true comes before false.
