@@ -40,6 +40,9 @@ var programs = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	programsDir = dir
+	if linkWithCgo(dir) {
+		return dir, nil
+	}
 	// With -trimpath the checker cannot find this checkout, like one that is installed.
 	// Without symbols it is linked and copied to the nodes sooner.
 	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s", "-o", dir+string(filepath.Separator), "./cmd/...")
@@ -50,6 +53,17 @@ var programs = sync.OnceValues(func() (string, error) {
 	}
 	return dir, nil
 })
+
+// linkWithCgo links a static checker from the packages that go test has compiled with cgo, which saves a second
+// compilation. It is only for the quick steps of ci/test, and fails without a static C library.
+func linkWithCgo(dir string) bool {
+	if os.Getenv("CAPSIZE_TEST_LINK_WITH_CGO") != "1" {
+		return false
+	}
+	build := exec.Command("go", "build", "-ldflags=-s -linkmode=external -extldflags=-static", "-o", dir, "./cmd/checker")
+	build.Dir = repository
+	return build.Run() == nil
+}
 
 func TestMain(m *testing.M) {
 	code := m.Run()

@@ -1,6 +1,6 @@
 // Command summary shortens the output of ci/test. It reads the events of "go test -json", prints one line for each
-// package and the output of what fails, and ends with a count of the tests and the reason for each skip. Lines that are
-// not events are copied.
+// package and the output of what fails, and ends with the time of each step, a count of the tests and the reason for each
+// skip. Lines that are not events are copied.
 package main
 
 import (
@@ -22,7 +22,8 @@ const (
 	namesPerReason  = 8  // a longer list of skipped tests is only counted
 )
 
-// event is described by "go doc cmd/test2json".
+// event is described by "go doc cmd/test2json". ci/test adds the action "step", with the time of the step that Test
+// names.
 type event struct {
 	Action, Package, Test, Output string
 	Elapsed                       float64
@@ -40,6 +41,11 @@ type summary struct {
 	passed, failed map[testID]bool
 	skipped        map[testID]string  // the reason
 	seconds        map[string]float64 // by package
+	// justPassed has the tests of each package that has not ended yet. cached has those whose result came from Go's
+	// cache.
+	justPassed map[string][]testID
+	cached     map[testID]bool
+	steps      []event
 }
 
 func main() {
@@ -54,6 +60,7 @@ func summarize(in io.Reader, out io.Writer, hasAllTools bool) error {
 	s := summary{
 		out: out, output: map[testID][]string{}, passed: map[testID]bool{}, failed: map[testID]bool{},
 		skipped: map[testID]string{}, seconds: map[string]float64{},
+		justPassed: map[string][]testID{}, cached: map[testID]bool{},
 	}
 	for lines := bufio.NewReader(in); ; {
 		line, err := lines.ReadString('\n')
@@ -79,6 +86,8 @@ func summarize(in io.Reader, out io.Writer, hasAllTools bool) error {
 func (s *summary) add(e event) {
 	id := testID{strings.TrimPrefix(e.Package, module), e.Test}
 	switch {
+	case e.Action == "step":
+		s.steps = append(s.steps, e)
 	case e.Action == "build-output":
 		fmt.Fprint(s.out, e.Output)
 	case e.Action == "output":
@@ -86,15 +95,31 @@ func (s *summary) add(e event) {
 	case e.Action == "fail":
 		s.fail(id)
 	case e.Action == "pass" && e.Test == "":
-		fmt.Fprintf(s.out, "ok    %s  %.1f s\n", id, e.Elapsed)
-		s.seconds[id.pkg] += e.Elapsed
+		s.passPackage(id, e.Elapsed)
 	case e.Action == "pass":
 		s.passed[id] = true
+		s.justPassed[id.pkg] = append(s.justPassed[id.pkg], id)
 	case e.Action == "skip" && e.Test != "":
 		s.skipped[id] = skipReason(s.output[id])
 	}
 	if e.Action == "pass" || e.Action == "skip" {
 		delete(s.output, id)
+	}
+}
+
+var cachedLine = regexp.MustCompile(`^ok\s+\S+\s+\(cached\)`)
+
+func (s *summary) passPackage(id testID, seconds float64) {
+	tests := s.justPassed[id.pkg]
+	delete(s.justPassed, id.pkg)
+	if !slices.ContainsFunc(s.output[id], cachedLine.MatchString) {
+		fmt.Fprintf(s.out, "ok    %s  %.1f s\n", id, seconds)
+		s.seconds[id.pkg] += seconds
+		return
+	}
+	fmt.Fprintf(s.out, "ok    %s  cached\n", id)
+	for _, test := range tests {
+		s.cached[test] = true
 	}
 }
 
@@ -132,6 +157,12 @@ func (s *summary) printTotals() {
 			fmt.Fprintf(s.out, "%7.1f s  %s\n", s.seconds[pkg], pkg)
 		}
 	}
+	if len(s.steps) > 0 {
+		fmt.Fprintln(s.out, "\nSteps:")
+	}
+	for _, step := range s.steps {
+		fmt.Fprintf(s.out, "%7.0f s  %s\n", step.Elapsed, step.Test)
+	}
 	byReason := make(map[string][]string)
 	skipped := 0
 	for id, reason := range s.skipped {
@@ -151,8 +182,13 @@ func (s *summary) printTotals() {
 	for id := range s.failed {
 		failed = append(failed, "FAILED  "+id.String()+"\n")
 		delete(s.passed, id)
+		delete(s.cached, id)
 	}
 	slices.Sort(failed)
 	fmt.Fprint(s.out, strings.Join(failed, ""))
-	fmt.Fprintf(s.out, "%d passed, %d failed, %d skipped\n", len(s.passed), len(failed), skipped)
+	passed := fmt.Sprint(len(s.passed), " passed")
+	if len(s.cached) > 0 {
+		passed += fmt.Sprintf(" (%d from the cache)", len(s.cached))
+	}
+	fmt.Fprintf(s.out, "%s, %d failed, %d skipped\n", passed, len(failed), skipped)
 }

@@ -59,3 +59,14 @@ func TestOnlyAListedSkipPassesIfAllToolsAreInstalled(t *testing.T) {
 		}
 	}
 }
+
+func TestCachedTestsAndTheTimesOfStepsAreShown(t *testing.T) {
+	out, failed := run(t, "",
+		event{Action: "pass", Test: "TestFresh"}, event{Action: "output", Output: "ok  \tp\t0.1s\n"}, event{Action: "pass", Elapsed: 1},
+		event{Action: "pass", Test: "TestOld"}, event{Action: "output", Output: "ok  \tp\t(cached)\n"}, event{Action: "pass"},
+		event{Action: "step", Test: "short", Elapsed: 12})
+	want := "ok    p  1.0 s\nok    p  cached\n\nSteps:\n     12 s  short\n\n2 passed (1 from the cache), 0 failed, 0 skipped\n"
+	if out != want || failed {
+		t.Errorf("failed: %t, with the output\n%s", failed, out)
+	}
+}
