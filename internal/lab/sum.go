@@ -114,7 +114,8 @@ func (s *sum) explain(f *reports.Failure, dir rundir.Directory) {
 	stacks := filepath.Join(string(dir), subtests.StacksFile)
 	text, _ := os.ReadFile(stacks) // Only a run in which a node did not answer has stacks.
 	if places := waitingPlaces(string(text), s.lab.dir); places != "" {
-		f.Hint = "While the cluster did not serve, your goroutines waited at these lines:\n" + places + "All stacks: " + stacks
+		f.Hint = "While the cluster did not serve, your goroutines waited at these lines:\n" + places +
+			"All stacks: " + stacks
 	}
 	run, runErr := rundir.Load(dir)
 	judgement, err := rundir.LoadJudgement(dir)

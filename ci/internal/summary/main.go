@@ -1,6 +1,6 @@
 // Command summary shortens the output of ci/test. It reads the events of "go test -json", prints one line for each
-// package and the output of what fails, and ends with the time of each step, a count of the tests and the reason for each
-// skip. Lines that are not events are copied.
+// package and the output of what fails, and ends with the time of each step, a count of the tests and the reason for
+// each skip. Lines that are not events are copied.
 package main
 
 import (
