@@ -220,6 +220,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	if from.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(file) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 	}
+	if cmd.Annotations[staggersFaults] != "" && !from.set[plankey.Stagger] {
+		plan.Stagger = len(plan.Nemesis) > 1 && from.namesNewFaults()
+	}
 	if from.origin(plankey.Nemesis) == byFlag {
 		return plan, from, checkScheduleHas(&plan)
 	}
@@ -234,6 +237,9 @@ const unlikeMaelstrom = "unlike-maelstrom"
 
 // requiresFaults annotates a command that must not leave out a fault which the user has asked for.
 const requiresFaults = "requires-faults"
+
+// staggersFaults annotates a command in which each fault that the user has named first happens alone.
+const staggersFaults = "staggers-faults"
 
 // sources are what the values of a plan were read from.
 type sources struct {
@@ -264,6 +270,13 @@ func (s *sources) origin(key *plankey.Key) origin {
 		return byFile
 	}
 	return byDefault
+}
+
+// namesNewFaults reports whether the user has named the faults of a new test. A file that has a seed beside its faults
+// describes a certain test, as every saved plan does, so it must keep its steps.
+func (s *sources) namesNewFaults() bool {
+	from := s.origin(plankey.Nemesis)
+	return from > byFile || from == byFile && !s.values.InConfig(plankey.Seed.Name)
 }
 
 // dir returns the directory to which the path of a key is relative; "" for the working directory.
@@ -489,7 +502,7 @@ func newConfig() *cobra.Command {
 		Long: `Print the configuration that "checker run" would use, as YAML for --config.
 Flags override CAPSIZE_* environment variables, which override capsize.yaml,
 which overrides the defaults.`,
-		Args: cobra.NoArgs,
+		Args: cobra.NoArgs, Annotations: map[string]string{staggersFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)
 			if err != nil {

@@ -56,3 +56,29 @@ vary: `
 		}
 	}
 }
+
+func TestNamedFaultsAreStaggeredUnlessTheyBelongToAStoredTest(t *testing.T) {
+	const written = "nemesis: [pause, kill]\n"
+	const stored = written + "seed: 7\n"
+	t.Chdir(t.TempDir())
+	for _, test := range []struct {
+		file, flags string
+		want        bool
+	}{
+		{"", "", false},
+		{"", "--nemesis=kill", false},
+		{"", "--nemesis=pause,kill --seed=7 --nemesis-overlap=3", true},
+		{"", "--nemesis=pause,kill --stagger=false", false},
+		{written, "", true},
+		{stored, "", false},
+		{stored, "--seed=7", false},
+		{stored + "stagger: true\n", "", true},
+	} {
+		if err := os.WriteFile("capsize.yaml", []byte(test.file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Contains(printed(t, "config "+test.flags), "\nstagger: true\n"); got != test.want {
+			t.Errorf("with the file %q and the flags %q, stagger is %t", test.file, test.flags, got)
+		}
+	}
+}

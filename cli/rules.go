@@ -74,6 +74,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 	addPlanFlags(cmd)
 	hideFlags(cmd, chosenByScripts...)
 	hideFlags(cmd, plankey.NemesisInterval, plankey.NemesisOverlap, plankey.Swarm, plankey.OptionalFaults, plankey.MinOK)
+	hideFlags(cmd, plankey.Stagger)
 	return cmd
 }
 

@@ -52,7 +52,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 
   # Repeat the last run, and try variants if it no longer fails
   checker run --config runs/latest/plan.yaml`,
-		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
+		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true", staggersFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, set, err := resolveWithKeys(cmd)
 			if err != nil {

@@ -95,6 +95,8 @@ type Plan struct {
 	Schedule        string        `yaml:"schedule"`
 	UpgradeTo       string        `yaml:"upgrade-to"`
 	StrictNames     bool          `yaml:"strict-names"`
+	// Stagger lets each entry of Nemesis happen alone before the entries overlap.
+	Stagger bool `yaml:"stagger,omitempty"`
 
 	StopOnViolation bool          `yaml:"stop-on-violation"`
 	Hold            time.Duration `yaml:"hold"`

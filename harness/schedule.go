@@ -136,7 +136,9 @@ func (p *Plan) hasDefaultFaults() bool {
 
 // circumstances returns what the random steps of the plan depend on, if works says which steps are possible.
 func (p *Plan) circumstances(works func(schedule.Fault, schedule.Params) bool) schedule.Circumstances {
-	c := schedule.Circumstances{Nodes: p.nodeNames(), TimeLimit: p.TimeLimit, Works: works, Optional: p.OptionalFaults}
+	c := schedule.Circumstances{
+		Nodes: p.nodeNames(), TimeLimit: p.TimeLimit, Works: works, Optional: p.OptionalFaults, Stagger: p.Stagger,
+	}
 	if p.hasDefaultFaults() {
 		c.Optional = p.Nemesis
 	}

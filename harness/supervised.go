@@ -332,6 +332,7 @@ func (p *resolvedPlan) supervisedPlan() Plan {
 	plan.NemesisInterval = usual.NemesisInterval
 	plan.NemesisOverlap = usual.NemesisOverlap
 	plan.Swarm = false
+	plan.Stagger = false
 	plan.OptionalFaults = nil
 	plan.OutageLimit = 0
 	plan.Schedule = filepath.Join(job.Root, scheduleName)

@@ -3,16 +3,22 @@ package nemesis
 import (
 	"fmt"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// titleOf names a step in the progress, with its target. If there are several Raft groups, a role has its group.
+// titleOf names a step in the progress, with its target and the entry of --nemesis that has asked for it. If there are
+// several Raft groups, a role has its group.
 func titleOf(p Planned) string {
+	about := p.Target
 	if p.Group != "" && (p.Target == schedule.Leader || p.Target == schedule.Follower) {
-		return fmt.Sprintf("%s (%s of group %s)", p, p.Target, p.Group)
+		about += " of group " + p.Group
 	}
-	return fmt.Sprintf("%s (%s)", p, p.Target)
+	if entry := histories.EntryBeside(p.Fault, p.Entry); entry != "" {
+		about += ", for " + entry
+	}
+	return fmt.Sprintf("%s (%s)", p, about)
 }
 
 // linksOf says who cannot reach whom under a step, as a clause before another one; "" if it cuts no link between nodes

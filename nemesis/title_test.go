@@ -13,3 +13,19 @@ func TestTheProgressNamesTheGroupOfARole(t *testing.T) {
 		}
 	}
 }
+
+func TestTheProgressHasTheNameThatTheUserGave(t *testing.T) {
+	for want, step := range map[string]Step{
+		"clock-pause n2 (leader)":             {Fault: "clock", Entry: "clock-pause"},
+		"pause n2 (leader, for stale-leader)": {Fault: "pause", Entry: "stale-leader"},
+		"SIGTERM n2 (leader, for kill)":       {Fault: "term", Entry: "kill"},
+		"kill n2 (leader)":                    {Fault: "kill", Entry: "kill-at,kill"},
+		"pause n2 (leader)":                   {Fault: "pause", Entry: "all"},
+	} {
+		step.Target = Leader
+		planned, err := Schedule{Steps: []Step{step}}.Plan(1, View{Nodes: []string{"n1", "n2", "n3"}, Leader: "n2"})
+		if got := titleOf(planned); err != nil || got != want {
+			t.Errorf("the title is %q, want %q: %v", got, want, err)
+		}
+	}
+}

@@ -131,7 +131,7 @@ func (c *Scheduler) Add(s *Step, given schedule.Step) {
 	c.schedule.Steps = append(c.schedule.Steps, given)
 	c.steps = append(c.steps, s)
 	*s = Step{Step: given, ID: len(c.steps), Next: given.At, plannedAt: given.At}
-	s.Planned = schedule.Planned{ID: s.ID, Fault: s.Fault, Target: s.Target}
+	s.Planned = schedule.Planned{ID: s.ID, Fault: s.Fault, Target: s.Target, Entry: s.Entry}
 	if !c.schedule.Part.Has(given) {
 		s.Phase = Over
 	}

@@ -200,11 +200,13 @@ type Planned struct {
 	Group    string   // the Raft group of Leader, if there are several
 	// NamesGroup is true if the step has chosen its Raft group, instead of taking the main one.
 	NamesGroup bool
+	// Entry is the entry of [RandomSteps].From for which the step was chosen. It is empty for a written step.
+	Entry string
 }
 
 // String returns the fault and what it does.
 func (p Planned) String() string {
-	return strings.TrimSpace(histories.FaultTitle(p.Fault) + " " + p.Detail)
+	return strings.TrimSpace(histories.StepTitle(p.Fault, p.Entry) + " " + p.Detail)
 }
 
 // About returns the description of the step's fault; the zero value if it is not registered.

@@ -20,6 +20,8 @@ type options struct {
 	leaderless  bool
 	swarm       *rand.Rand // chooses a part of the templates; nil: all are used
 	beside      []Step     // of the other lanes
+	// spacing is the time between the beginnings of two lanes or scenarios.
+	spacing time.Duration
 }
 
 // window returns when the first fault may begin, and when the last one must be healed.

@@ -75,6 +75,8 @@ type Circumstances struct {
 	Survey Survey
 	// Optional are the entries of the random parts that nobody has asked for by name, so they may be left out.
 	Optional []string
+	// Stagger lets each entry that was asked for by name happen alone before the entries overlap.
+	Stagger bool
 }
 
 // Expand returns the schedule with its random parts replaced by steps: the same for the same seed and circumstances. A
@@ -90,7 +92,7 @@ func (s Schedule) Expand(c Circumstances) Schedule {
 	return expanded
 }
 
-// steps returns the steps of the part with that number. Each scenario runs beside the other entries.
+// steps returns the steps of the part with that number.
 func (r RandomSteps) steps(seed uint64, number int, c Circumstances) []Step {
 	o := options{
 		interval: r.Interval, timeLimit: c.TimeLimit, nodes: c.Nodes, works: c.Works,
@@ -99,12 +101,23 @@ func (r RandomSteps) steps(seed uint64, number int, c Circumstances) []Step {
 	if r.Duration == 0 {
 		o.until = 0
 	}
+	if c.Stagger && !r.Swarm && len(r.From) > 1 {
+		if steps, fits := r.staggered(seed, number, r.named(c), o); fits {
+			return steps
+		}
+	}
+	return r.sideBySide(seed, number, o)
+}
+
+// sideBySide returns the steps of all entries for the whole window. Each scenario runs beside the other entries.
+func (r RandomSteps) sideBySide(seed uint64, number int, o options) []Step {
 	var steps []Step
 	var others []string
 	random := rand.New(rand.NewPCG(seed, uint64(number)+2<<32))
 	for _, name := range r.From {
 		if scenario, known := scenarioNamed(name); known {
 			steps = append(steps, scenario.steps(random, o)...)
+			o.from += o.spacing
 		} else {
 			others, o.faults = append(others, name), append(o.faults, FaultsIn(name)...)
 		}
@@ -127,6 +140,7 @@ func (r RandomSteps) inLanes(seed uint64, number int, o options) []Step {
 			step.Lane = number*maxOverlap + lane + 1
 			steps = append(steps, step)
 		}
+		o.from += o.spacing
 	}
 	for i := range steps {
 		if r.Swarm { // it leaves faults out, so it may choose none for an entry

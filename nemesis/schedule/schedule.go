@@ -24,6 +24,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/mistakes"
@@ -277,7 +278,7 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 	}
 	about := fault.About()
 	scene := Scene{ID: id, Nodes: view.Nodes, Params: about.WithDefaults(s.Params), Random: random}
-	planned := Planned{ID: id, Fault: s.Fault, Params: scene.Params, Target: s.Target}
+	planned := Planned{ID: id, Fault: s.Fault, Params: scene.Params, Target: s.Target, Entry: s.Entry}
 	if view.Groups != nil {
 		planned.Group, view.Leader = view.Groups.aim(s, view)
 	}
@@ -309,6 +310,11 @@ func (s Step) plan(id int, view View, random *rand.Rand) (Planned, error) {
 		planned.Target, planned.Leader
 	done.Group = planned.Group
 	done.NamesGroup = s.Group != ""
+	done.Entry = s.Entry
+	if histories.StepTitle(s.Fault, s.Entry) != histories.FaultTitle(s.Fault) {
+		// A title such as clock-pause already says what the parameters are.
+		done.Detail = strings.Join(done.Nodes, " ")
+	}
 	return done, err
 }
 

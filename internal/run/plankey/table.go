@@ -30,7 +30,8 @@ var (
 		"number of Raft groups on each node, for systems that can have several; 0 for the system's default")
 
 	Cluster = add("cluster", ClusterGroup, onlyReal,
-		"where the nodes run: local (processes), netns (network namespaces), docker, ssh or kubernetes")
+		"where the nodes run: local (processes), netns (network namespaces), docker, ssh, kubernetes or virtual (in "+
+			"virtual time; the reference node needs checker simulate instead)")
 	Nodes = add("nodes", ClusterGroup, everywhere|AlwaysSaved|Searched,
 		"number of nodes; with ssh the number of hosts")
 	BasePort = add("base-port", ClusterGroup, onlyReal,
@@ -90,11 +91,14 @@ var (
 		"register workloads: add clients that go on while others wait (default without --concurrency)")
 
 	Nemesis = add("nemesis", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
-		"fault groups, faults or scenarios to inject, separated by commas (see checker faults), or none")
+		"fault groups, faults or scenarios to inject, separated by commas (see checker faults), or all, or none")
 	NemesisInterval = add("nemesis-interval", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
 		"average time between the starts of two faults")
 	NemesisOverlap = add("nemesis-overlap", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
-		"maximum number of active faults")
+		"maximum number of active faults, not counting the steps of scenarios")
+	Stagger = add("stagger", FaultGroup, everywhere,
+		"let each entry of --nemesis first happen alone, if the time limit leaves a second for each (default in run and "+
+			"compare if you name several)")
 	Swarm = add("swarm", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|AlwaysSaved,
 		"use only a random subset of the faults, parameters and targets, at a random interval")
 	OutageLimit = add("outage-limit", FaultGroup, everywhere,

@@ -39,7 +39,7 @@ func faultsIn(events []histories.Event) []Fault {
 	for _, step := range histories.FaultIntervals(events) {
 		first := step.Events[0]
 		fault := Fault{
-			ID: first.Fault.ID, Kind: first.Fault.Name, Name: histories.FaultTitle(first.Fault.Name),
+			ID: first.Fault.ID, Kind: first.Fault.Name, Name: first.Fault.Title(),
 			Target: first.Fault.Target, Inject: first.Time, LosesPower: IsPowerFailure(first.Fault),
 			Params: first.Fault.Params, Course: step, injected: statement.Event(&events[first.Position]),
 		}
