@@ -25,8 +25,8 @@ func newCompare(status *harness.Status) *cobra.Command {
 		Short: "Give several systems the same tests, and compare them",
 		Long: `Test several systems with the same workloads, seeds, clients and faults, and
 with the rules of Raft. The result is one table with a column for each system.
-It has their verdicts, availability, recovery, throughput and latency. The flags
-are those of "checker run". See docs/compare.md.
+It begins with their verdicts, and has their availability, recovery, throughput
+and latency. The flags are those of checker run. See docs/compare.md.
 
 A SYSTEM is a system file (mine.yaml) or a name (etcd). A name may have a
 release (etcd@v3.5.2), a working copy (etcd-raft@../raft) or a program
@@ -41,7 +41,7 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
 
   # Compare your Raft with etcd, in two workloads and all rules
   checker compare mine.yaml etcd --workload register,contention --rules all`,
-		Args: cobra.ArbitraryArgs,
+		Args: cobra.ArbitraryArgs, Annotations: map[string]string{staggersFaults: "true"},
 		RunE: func(cmd *cobra.Command, systems []string) error {
 			if err := completeComparison(cmd, systems, &options); err != nil {
 				return err

@@ -18,6 +18,8 @@ type Comparison struct {
 	Systems []Compared `json:"systems"`
 	// Workloads are those that each system was given. The measures are of the first one.
 	Workloads []string `json:"workloads,omitempty" mask:"-"`
+	// Started is when the comparison began.
+	Started time.Time `json:"started,omitzero"`
 	// Table is the result of [Comparison.Rows], for readers of the JSON.
 	Table []ComparisonRow `json:"table,omitempty"`
 }

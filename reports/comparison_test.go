@@ -20,7 +20,7 @@ func measured(perSec float64, afterKill, afterPartition time.Duration) []checker
 		{Checker: "statistics", Verdict: checkers.Valid, Evidence: &checkers.Statistics{
 			Operations: map[string]checkers.Counts{"": {OK: 100, P50: time.Millisecond, P99: 9 * time.Millisecond}},
 			Phases:     []checkers.PhaseRate{{Name: "before faults", OK: int(perSec), PerSec: perSec}, {Name: "during faults", OK: 7, PerSec: 1}},
-			Under:      []checkers.FaultRate{{Fault: "kill", For: 2 * time.Second, OK: 10, PerSec: 5, P50: time.Second, P99: 2 * time.Second}},
+			Under:      []checkers.FaultRate{{Fault: "kill", For: 20 * time.Second, OK: 100, PerSec: 5, P50: time.Second, P99: 2 * time.Second}},
 		}},
 	}
 }
@@ -42,7 +42,7 @@ func TestRunsOfOneSystemArePutTogether(t *testing.T) {
 	if c.PerSec != 200 { // 600 operations in three seconds
 		t.Errorf("%v operations a second", c.PerSec)
 	}
-	if want := (checkers.FaultRate{Fault: "kill", For: 6 * time.Second, OK: 30, PerSec: 5, P50: time.Second, P99: 2 * time.Second}); c.UnderFault("kill") != want {
+	if want := (checkers.FaultRate{Fault: "kill", For: time.Minute, OK: 300, PerSec: 5, P50: time.Second, P99: 2 * time.Second}); c.UnderFault("kill") != want {
 		t.Errorf("under kill: %+v", c.UnderFault("kill"))
 	}
 }

@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"cmp"
 	"fmt"
 	"html/template"
 	"io"
@@ -28,7 +27,7 @@ func (v comparisonView) Columns() int { return len(v.Names) + 1 }
 func newComparisonView(c *Comparison) comparisonView {
 	c = mask.Record(c)
 	view := comparisonView{Comparison: c}
-	view.Names = lists.Map(c.Systems, func(s Compared) string { return cmp.Or(s.Name, s.System) })
+	view.Names = lists.Map(c.Systems, Compared.columnName)
 	for _, row := range c.Rows() {
 		last := len(view.Sections) - 1
 		if last < 0 || view.Sections[last][0].Section != row.Section {
@@ -54,13 +53,15 @@ func (f *footnotes) mark(note string) string {
 	return fmt.Sprintf(" [%d]", slices.Index(*f, note)+1)
 }
 
-// maxTerminalCell is the width above which the text of a cell becomes a footnote, so that the columns stay narrow.
-const maxTerminalCell = 32
+// maxTerminalFact is the width above which a fact about a system, such as its version, becomes a footnote. With the
+// ranges on lines of their own, three systems then fit into 80 columns.
+const maxTerminalFact = 15
 
-// WriteComparisonText writes the table of the comparison for a terminal, with the reasons as footnotes.
+// WriteComparisonText writes the verdict and the table of the comparison for a terminal, with the reasons as footnotes.
 func WriteComparisonText(w io.Writer, c *Comparison) error {
 	view := newComparisonView(c)
 	var b strings.Builder
+	fmt.Fprintf(&b, "\n%s  %s\n", strings.ToUpper(view.Verdict()), printable(oneLine(view.Headline())))
 	var notes footnotes
 	table := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
 	heading := strings.Join(lists.Map(view.Names, printable), "\t")
@@ -69,8 +70,7 @@ func WriteComparisonText(w io.Writer, c *Comparison) error {
 		fmt.Fprintln(table, strings.Repeat("\t", len(view.Names)))
 		fmt.Fprintf(table, "%s\t%s\n", section[0].Section, heading)
 		for _, row := range section {
-			cells := lists.Map(row.Cells, func(cell ComparisonCell) string { return cell.forTerminal(&notes) })
-			fmt.Fprintf(table, "  %s\t%s\n", printable(row.Name), strings.Join(cells, "\t"))
+			row.writeForTerminal(table, &notes)
 		}
 	}
 	if err := table.Flush(); err != nil {
@@ -93,15 +93,29 @@ func WriteComparisonText(w io.Writer, c *Comparison) error {
 	return nil
 }
 
-func (c ComparisonCell) forTerminal(notes *footnotes) string {
-	text, reason := printable(oneLine(c.Text)), printable(c.Reason)
-	if len([]rune(text)) > maxTerminalCell && reason == "" {
-		return "see" + notes.mark(text)
+// writeForTerminal writes a row with tabs between its cells. The ranges of its figures follow on a second line.
+func (r ComparisonRow) writeForTerminal(table io.Writer, notes *footnotes) {
+	var texts, ranges []string
+	for _, cell := range r.Cells {
+		text, reason := printable(oneLine(cell.Text)), printable(cell.Reason)
+		spread := ""
+		switch {
+		case text == textNotMeasured && reason != "":
+			text = "–"
+		case r.Section == sectionOfSystems && len([]rune(text)) > maxTerminalFact:
+			text, reason = "see", text
+		case strings.HasPrefix(r.Section, sectionOfMeasures):
+			text, spread, _ = strings.Cut(strings.TrimSuffix(text, ")"), " (")
+		case cell.Verdict == string(checkers.Invalid) || strings.Contains(text, harnessFailed):
+			reason += strings.TrimRight("\n    "+printable(cell.Report), "\n ")
+		}
+		texts = append(texts, text+notes.mark(reason))
+		ranges = append(ranges, strings.Replace(spread, " to ", "–", 1))
 	}
-	if c.Verdict == string(checkers.Invalid) || strings.Contains(c.Text, harnessFailed) {
-		reason += "\n    " + printable(c.Report)
+	fmt.Fprintf(table, "  %s\t%s\n", printable(r.Name), strings.Join(texts, "\t"))
+	if strings.Join(ranges, "") != "" {
+		fmt.Fprintf(table, "    range\t%s\n", strings.Join(ranges, "\t"))
 	}
-	return text + notes.mark(reason)
 }
 
 // maxMarkdownCell bounds a text of a system in the summary.
@@ -114,6 +128,7 @@ func WriteComparisonSummary(w io.Writer, c *Comparison) error {
 	escape := func(text string) string { return markdown(text, maxMarkdownCell) }
 	var b strings.Builder
 	var notes footnotes
+	fmt.Fprintf(&b, "**%s %s** %s\n\n", sign(view.Verdict()), strings.ToUpper(view.Verdict()), escape(view.Headline()))
 	fmt.Fprintf(&b, "| | %s |\n|%s\n", lists.Join(view.Names, " | ", escape), strings.Repeat("---|", view.Columns()))
 	for _, section := range view.Sections {
 		fmt.Fprintf(&b, "| **%s** |%s\n", escape(section[0].Section), strings.Repeat(" |", len(view.Names)))
@@ -140,7 +155,9 @@ func WriteComparisonSummary(w io.Writer, c *Comparison) error {
 }
 
 var comparisonPage = sync.OnceValue(func() *template.Template {
-	functions := template.FuncMap{"report": reportAddress, "join": strings.Join}
+	functions := template.FuncMap{
+		"report": reportAddress, "join": strings.Join, "upper": strings.ToUpper, "sign": sign, "tone": tone,
+	}
 	return template.Must(template.New("comparison").Funcs(functions).Parse(pageFile("comparison.html.tmpl")))
 })
 

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // figure is a number that is measured for each system of a comparison.
@@ -17,34 +19,59 @@ type figure struct {
 	of     func(Measures) (float64, bool)
 	format func(float64) string
 	// whyMissing is the reason for a system that has had a run, but has no number.
-	whyMissing string
+	whyMissing func(Measures) string
+	// caveat returns what a reader must know about the number, or "". It may be nil.
+	caveat func(Measures) string
 }
+
+func because(reason string) func(Measures) string { return func(Measures) string { return reason } }
 
 func formatShare(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 
-func formatRate(perSec float64) string { return grouped(int(math.Round(perSec))) + "/s" }
+// formatRate keeps two digits of a low rate, so that a few successes do not read as none.
+func formatRate(perSec float64) string {
+	if perSec < 10 {
+		return fmt.Sprintf("%.2g/s", perSec)
+	}
+	return grouped(int(math.Round(perSec))) + "/s"
+}
 
 func formatNanoseconds(n float64) string { return duration(time.Duration(n)) }
 
 // measuredTime returns a time as a number. No real time is 0, so that stands for one that was not measured.
 func measuredTime(d time.Duration) (float64, bool) { return float64(d), d > 0 }
 
+const (
+	noSuccess     = "no operation succeeded"
+	noCalmSuccess = noSuccess + " before or between the faults"
+	noEffect      = "the fault did not take effect"
+)
+
+var tooFewForP99 = fmt.Sprintf("a p99 needs %d successful operations in one run", rundir.MinOperationsForP99)
+
 // figuresWithoutFault are the figures that do not belong to one kind of fault.
 var figuresWithoutFault = []figure{
 	{
-		name: "availability", meaning: "The share of the time without an outage of more than 500 ms",
-		of:     func(m Measures) (float64, bool) { return m.Served, m.Served > 0 },
-		format: formatShare, whyMissing: "too few operations succeeded",
+		name: "availability for writes", meaning: "The share of the time without an outage of more than 500 ms",
+		of:     func(m Measures) (float64, bool) { return m.Writable, m.Served > 0 },
+		format: formatShare, whyMissing: because("too few operations succeeded"),
 	},
 	{
-		name: "throughput without faults", meaning: "Successful operations per second, up to --rate",
-		of:     func(m Measures) (float64, bool) { return m.PerSec, m.PerSec > 0 },
-		format: formatRate, whyMissing: "no operation succeeded while no fault was active",
+		name:    "throughput without faults",
+		meaning: "Successful operations per second before and between the faults, up to --rate",
+		of:      func(m Measures) (float64, bool) { return m.PerSec, m.PerSec > 0 },
+		format:  formatRate, whyMissing: because(noCalmSuccess),
 	},
 	{
-		name: "latency without faults", meaning: "The p99 of the successful operations that no fault overlapped",
+		name: "p99 latency without faults", meaning: "Of the successful operations before and between the faults",
 		of:     func(m Measures) (float64, bool) { return measuredTime(m.CalmP99) },
-		format: formatNanoseconds, whyMissing: "no operation succeeded while no fault was active",
+		format: formatNanoseconds,
+		whyMissing: func(m Measures) string {
+			if m.PerSec == 0 {
+				return noCalmSuccess
+			}
+			return tooFewForP99
+		},
 	},
 }
 
@@ -53,19 +80,36 @@ func figuresUnder(fault string) []figure {
 	title := histories.FaultTitle(fault)
 	return []figure{
 		{
-			name: "throughput under " + title, meaning: "Successful operations per second",
+			name: "throughput under " + title, meaning: "Successful operations per second; other faults may overlap",
 			of: func(m Measures) (float64, bool) {
 				rate := m.UnderFault(fault)
 				return rate.PerSec, rate.For > 0
 			},
-			format: formatRate, whyMissing: "the fault did not take effect",
+			format: formatRate, whyMissing: because(noEffect),
 		},
 		{
-			name: "latency under " + title, meaning: "The p99 of the successful operations",
+			name: "p99 latency under " + title, meaning: "Of the successful operations",
 			of:     func(m Measures) (float64, bool) { return measuredTime(m.UnderFault(fault).P99) },
-			format: formatNanoseconds, whyMissing: "no operation succeeded during such a fault",
+			format: formatNanoseconds,
+			whyMissing: func(m Measures) string {
+				if m.UnderFault(fault).For == 0 {
+					return noEffect
+				}
+				return tooFewForP99
+			},
+			caveat: func(m Measures) string { return omittedFailures(m.UnderFault(fault)) },
 		},
 	}
+}
+
+// omittedFailures says how many operations a p99 lacks, if they are enough to change it. Otherwise a system whose slow
+// operations fail would look faster than one in which they succeed.
+func omittedFailures(rate checkers.FaultRate) string {
+	percent := 100 * rate.Failed / max(1, rate.OK+rate.Failed)
+	if percent == 0 {
+		return ""
+	}
+	return fmt.Sprintf("without the %d %% of the operations that failed or timed out", percent)
 }
 
 func (c *Comparison) measureRows() []ComparisonRow {
@@ -76,11 +120,10 @@ func (c *Comparison) measureRows() []ComparisonRow {
 	rowOf := func(f figure) ComparisonRow { return c.row(section, f.name, f.meaning, f.cell) }
 	rows := lists.Map(figuresWithoutFault, rowOf)
 
-	const recoveryMeaning = "The median time from the fault until an operation succeeded that was sent after it"
-	afterLeaderLoss := func(s Compared) ComparisonCell { return s.recoveryCell(s.LeaderLoss, "no fault hit the leader") }
+	const recoveryMeaning = "The median time from the fault until a write succeeded that was sent after it"
 	afterPartition := func(s Compared) ComparisonCell { return s.recoveryCell(s.Partition, "no partition took effect") }
 	rows = append(rows,
-		c.row(section, "recovery after leader loss", recoveryMeaning, afterLeaderLoss),
+		c.row(section, "recovery after leader loss", recoveryMeaning, Compared.leaderLossCell),
 		c.row(section, "recovery after a partition", recoveryMeaning, afterPartition))
 
 	for _, fault := range c.Faults() {
@@ -93,7 +136,7 @@ func (c *Comparison) measureRows() []ComparisonRow {
 func (f figure) cell(s Compared) ComparisonCell {
 	together, isMeasured := f.of(s.Measures)
 	if !isMeasured {
-		return s.unmeasuredCell(f.whyMissing)
+		return s.unmeasuredCell(f.whyMissing(s.Measures))
 	}
 	var single []float64
 	for _, run := range s.measuredRuns() {
@@ -102,14 +145,31 @@ func (f figure) cell(s Compared) ComparisonCell {
 		}
 	}
 	cell := ComparisonCell{Text: f.format(together), Report: s.reportOfMeasures()}
+	if f.caveat != nil {
+		cell.Reason = f.caveat(s.Measures)
+	}
 	if len(single) > 1 {
 		cell.Text += fmt.Sprintf(" (%s to %s)", f.format(slices.Min(single)), f.format(slices.Max(single)))
 	}
 	return cell
 }
 
+// leaderLossCell is a [Compared.recoveryCell] that explains why a recovery can be faster than an election.
+func (c Compared) leaderLossCell() ComparisonCell {
+	r := c.LeaderLoss
+	cell := c.recoveryCell(r, "no fault is known to have hit the leader")
+	if r.AfterHealing > 0 && r.Median < c.Election && cell.Reason == "" {
+		cell.Reason = fmt.Sprintf("%d of %s ended before a write succeeded, so the old leader may have returned without "+
+			"an election", r.AfterHealing, plural(len(r.Times), "fault"))
+	}
+	return cell
+}
+
 // recoveryCell shows the median of some recoveries, and the shortest and the longest one.
 func (c Compared) recoveryCell(r Recoveries, whyMissing string) ComparisonCell {
+	if c.Served == 0 {
+		return c.unmeasuredCell(noSuccess)
+	}
 	if len(r.Times) == 0 && r.Never == 0 {
 		return c.unmeasuredCell(whyMissing)
 	}
@@ -121,7 +181,7 @@ func (c Compared) recoveryCell(r Recoveries, whyMissing string) ComparisonCell {
 		cell.Text += fmt.Sprintf(" (%s to %s)", duration(r.Times[0]), duration(r.Most))
 	}
 	if r.Never > 0 {
-		cell.Reason = fmt.Sprintf("after %s no operation succeeded before the run ended", plural(r.Never, "fault"))
+		cell.Reason = fmt.Sprintf("after %s no write succeeded before the run ended", plural(r.Never, "fault"))
 	}
 	return cell
 }

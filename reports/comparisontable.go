@@ -36,10 +36,11 @@ type ComparisonCell struct {
 }
 
 const (
+	sectionOfVerdicts    = "Verdicts"
+	sectionOfDifferences = "Rules in which the systems differ"
 	sectionOfSystems     = "Systems"
-	sectionOfDifferences = "Tests in which the systems differ"
 	sectionOfMeasures    = "Measures"
-	sectionOfAgreements  = "Tests with the same result"
+	sectionOfAgreements  = "Rules with the same result"
 
 	textNotApplicable = "not applicable"
 	textNotMeasured   = "not measured"
@@ -48,15 +49,12 @@ const (
 	maxReasonLength = 160
 )
 
-// Rows returns the table of the comparison. It describes the systems, and continues with the tests in which they
-// differ, the measures, and the other tests. Within a section, the tests with a violation come first.
+// Rows returns the table of the comparison. It begins with the verdicts and the rules in which the systems differ,
+// and continues with the systems, their measures and the other rules. Among the verdicts and the rules, the rows with a
+// violation come first.
 func (c *Comparison) Rows() []ComparisonRow {
-	tests := slices.Concat(c.workloadRows(), c.ruleRows())
-	slices.SortStableFunc(tests, func(a, b ComparisonRow) int {
-		return lists.TrueFirst(a.hasViolation(), b.hasViolation())
-	})
 	var different, same []ComparisonRow
-	for _, row := range tests {
+	for _, row := range violationsFirst(c.ruleRows()) {
 		if row.differs() {
 			row.Section = sectionOfDifferences
 			different = append(different, row)
@@ -65,7 +63,14 @@ func (c *Comparison) Rows() []ComparisonRow {
 			same = append(same, row)
 		}
 	}
-	return slices.Concat(c.systemRows(), different, c.measureRows(), same)
+	return slices.Concat(violationsFirst(c.verdictRows()), different, c.systemRows(), c.measureRows(), same)
+}
+
+func violationsFirst(rows []ComparisonRow) []ComparisonRow {
+	slices.SortStableFunc(rows, func(a, b ComparisonRow) int {
+		return lists.TrueFirst(a.hasViolation(), b.hasViolation())
+	})
+	return rows
 }
 
 func (r ComparisonRow) hasViolation() bool {
@@ -99,28 +104,34 @@ func (c *Comparison) systemRows() []ComparisonRow {
 		}
 		return ComparisonCell{Text: duration(s.Election)}
 	}
-	return []ComparisonRow{
+	var rows []ComparisonRow
+	if slices.ContainsFunc(c.Systems, func(s Compared) bool { return s.System != "" && s.System != s.columnName() }) {
+		given := func(s Compared) ComparisonCell { return ComparisonCell{Text: s.System} }
+		rows = append(rows, c.row(sectionOfSystems, "given as", "", given))
+	}
+	return append(rows,
 		c.row(sectionOfSystems, "version", "", version),
 		c.row(sectionOfSystems, "settings", "", settings),
 		c.row(sectionOfSystems, "election time", "From the loss of the leader until the other nodes serve", election),
-	}
+	)
 }
 
-func (c *Comparison) workloadRows() []ComparisonRow {
+// verdictRows returns a row for each workload, and one for the rules as a whole. That one is needed because a failure
+// of the calibration, for example, belongs to no rule.
+func (c *Comparison) verdictRows() []ComparisonRow {
 	workloads := c.Workloads
 	if len(workloads) == 0 {
 		// The runs of a comparison with a single workload need not name it.
 		workloads = []string{""}
 	}
-	return lists.Map(workloads, func(workload string) ComparisonRow {
+	rows := lists.Map(workloads, func(workload string) ComparisonRow {
 		name := strings.TrimSpace("workload " + workload)
-		return c.row("", name, "", func(s Compared) ComparisonCell { return s.workloadCell(workload) })
+		return c.row(sectionOfVerdicts, name, "", func(s Compared) ComparisonCell { return s.workloadCell(workload) })
 	})
-}
-
-// verdictsWorstFirst has the order of the exit statuses.
-var verdictsWorstFirst = []string{
-	string(checkers.Invalid), harnessFailed, string(checkers.Unknown), string(checkers.Valid),
+	if slices.ContainsFunc(c.Systems, func(s Compared) bool { return s.Checklist != nil }) {
+		rows = append(rows, c.row(sectionOfVerdicts, "rules as a whole", "", Compared.checklistCell))
+	}
+	return rows
 }
 
 // workloadCell shows the worst run of a workload, and how many runs had that verdict.
@@ -132,9 +143,7 @@ func (c Compared) workloadCell(workload string) ComparisonCell {
 	if len(runs) == 0 {
 		return ComparisonCell{Text: textNotMeasured}
 	}
-	worst := slices.MinFunc(runs, func(a, b ComparedRun) int {
-		return cmp.Compare(slices.Index(verdictsWorstFirst, a.Verdict), slices.Index(verdictsWorstFirst, b.Verdict))
-	})
+	worst := slices.MinFunc(runs, func(a, b ComparedRun) int { return worseFirst(a.Verdict, b.Verdict) })
 	cell := verdictCell(worst.Verdict, worst.Headline, worst.report())
 	if worst.Verdict == string(checkers.Invalid) {
 		// Only the title of a violation has the reason.
@@ -157,13 +166,7 @@ func verdictCell(verdict, headline, report string) ComparisonCell {
 	return cell
 }
 
-// ruleRows returns a row for each rule, and one for the checklist as a whole. That one is needed because a failure of
-// the calibration, for example, belongs to no rule.
-func (c *Comparison) ruleRows() []ComparisonRow {
-	if !slices.ContainsFunc(c.Systems, func(s Compared) bool { return s.Checklist != nil }) {
-		return nil
-	}
-	rows := []ComparisonRow{c.row("", "rules as a whole", "", Compared.checklistCell)}
+func (c *Comparison) ruleRows() (rows []ComparisonRow) {
 	hasRow := make(map[string]bool)
 	for _, system := range c.Systems {
 		if system.Checklist == nil {

@@ -2,6 +2,8 @@ package reports
 
 import (
 	"bytes"
+	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -96,39 +99,113 @@ func TestASystemThatNeverStartedHasNoFigure(t *testing.T) {
 	}
 }
 
-func TestViolationsAndDifferencesComeFirst(t *testing.T) {
+func TestVerdictsViolationsAndDifferencesComeFirst(t *testing.T) {
 	c := threeSystems()
 	c.Systems = c.Systems[:2]
-	tests := lists.Filter(c.Rows(), func(row ComparisonRow) bool {
-		return row.Section == sectionOfDifferences || row.Section == sectionOfAgreements
+	got := lists.Map(c.Rows(), func(row ComparisonRow) string { return row.Name })
+	want := []string{"rules as a whole", "workload register", "workload bank", "rule broken", "version"}
+	if !slices.Equal(got[:len(want)], want) || got[len(got)-1] != "rule same" {
+		t.Errorf("the rows have the order %q, want %q first and the rule without a difference last", got, want)
+	}
+}
+
+// everyFormat returns the text, the summary and the page of a comparison.
+func everyFormat(t *testing.T, c *Comparison) map[string]string {
+	t.Helper()
+	var text, summary, page bytes.Buffer
+	err := errors.Join(WriteComparisonText(&text, c), WriteComparisonSummary(&summary, c), WriteComparisonHTML(&page, c))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return map[string]string{"text": text.String(), "summary": summary.String(), "page": page.String()}
+}
+
+func TestEveryFormatOfAComparisonBeginsWithItsVerdict(t *testing.T) {
+	valid := threeSystems()
+	valid.Systems = []Compared{valid.Systems[0], valid.Systems[0]}
+	for _, test := range []struct {
+		comparison        *Comparison
+		verdict, headline string
+	}{
+		{threeSystems(), "INVALID", "faulty is invalid; the harness failed for unstarted; correct is valid."},
+		{valid, "VALID", "correct and correct are valid."},
+	} {
+		for format, written := range everyFormat(t, test.comparison) {
+			top, _, _ := strings.Cut(written, sectionOfVerdicts)
+			if !regexp.MustCompile(`\b`+test.verdict).MatchString(top) || !strings.Contains(top, test.headline) {
+				t.Errorf("the %s does not begin with %s and %q", format, test.verdict, test.headline)
+			}
+		}
+	}
+}
+
+// comparisonOf returns a comparison of one system, which has had one run with this evidence.
+func comparisonOf(statistics checkers.Statistics, recoveries ...checkers.Recovery) *Comparison {
+	measures := Measure([]checkers.Result{
+		{Verdict: checkers.Valid, Evidence: &statistics},
+		{Verdict: checkers.Valid, Evidence: &checkers.AvailabilityEvidence{Share: 1, Recoveries: recoveries}},
 	})
-	got := lists.Map(tests, func(row ComparisonRow) string { return row.Name })
-	want := []string{"rules as a whole", "rule broken", "workload bank", "workload register", "rule same"}
-	if !slices.Equal(got, want) {
-		t.Errorf("the tests have the order %q, want %q", got, want)
+	system := Compared{Election: 5 * time.Second, Measures: measures, Runs: []ComparedRun{{Measures: &measures}}}
+	return &Comparison{Systems: []Compared{system}}
+}
+
+func TestAPercentileNeedsEnoughOperations(t *testing.T) {
+	for operations, want := range map[int]string{1: "not measured", 99: "not measured", 100: "1.00 s"} {
+		c := comparisonOf(checkers.Statistics{
+			CalmOK: operations, CalmP99: time.Second,
+			Phases: []checkers.PhaseRate{{Name: "before faults", OK: operations, PerSec: 0.2}},
+			Under:  []checkers.FaultRate{{Fault: "kill", For: 5 * time.Second, OK: operations, P99: time.Second}},
+		})
+		for _, when := range []string{"without faults", "under kill"} {
+			latency := rowNamed(t, c, "p99 latency "+when).Cells[0]
+			if latency.Text != want || (latency.Reason == tooFewForP99) != (operations < 100) {
+				t.Errorf("%d operations %s give the latency %+v, want %q", operations, when, latency, want)
+			}
+			if got := rowNamed(t, c, "throughput "+when).Cells[0].Text; got == "0/s" || got == "not measured" {
+				t.Errorf("%d operations %s give the throughput %q", operations, when, got)
+			}
+		}
+	}
+}
+
+func TestALatencyUnderAFaultSaysHowManyOperationsItOmits(t *testing.T) {
+	for failed, want := range map[int]string{1: "", 600: "without the 75 % of the operations that failed or timed out"} {
+		rate := checkers.FaultRate{Fault: "kill", For: time.Second, OK: 200, Failed: failed, P99: time.Millisecond}
+		c := comparisonOf(checkers.Statistics{Under: []checkers.FaultRate{rate}})
+		if got := rowNamed(t, c, "p99 latency under kill").Cells[0].Reason; got != want {
+			t.Errorf("with %d failures the note is %q, want %q", failed, got, want)
+		}
+	}
+}
+
+func TestARecoveryThatIsFasterThanAnElectionIsExplained(t *testing.T) {
+	for took, isExplained := range map[time.Duration]bool{3 * time.Second: true, 6 * time.Second: false} {
+		c := comparisonOf(checkers.Statistics{}, checkers.Recovery{Leader: true, Healed: 2 * time.Second, AfterHit: took})
+		cell := rowNamed(t, c, "recovery after leader loss").Cells[0]
+		if strings.HasPrefix(cell.Reason, "1 of 1 fault ended before a write succeeded") != isExplained {
+			t.Errorf("a recovery of %s has the cell %+v", took, cell)
+		}
 	}
 }
 
 func TestEveryFormatOfAComparisonHasEveryCell(t *testing.T) {
 	c := threeSystems()
-	var text, summary, page bytes.Buffer
-	for _, err := range []error{
-		WriteComparisonText(&text, c), WriteComparisonSummary(&summary, c), WriteComparisonHTML(&page, c),
-	} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	for format, written := range map[string]string{"text": text.String(), "summary": summary.String(), "page": page.String()} {
+	formats := everyFormat(t, c)
+	for format, written := range formats {
 		for _, row := range c.Rows() {
 			for _, cell := range row.Cells {
-				if !strings.Contains(written, cell.Text) || !strings.Contains(written, cell.Reason) {
+				want := []string{cell.Text, cell.Reason}
+				if format == "text" { // A terminal has a dash for a missing figure, and a range on a line of its own.
+					short := strings.NewReplacer(textNotMeasured, "–", " to ", "–", ")", "").Replace(cell.Text)
+					want = append(strings.Split(short, " ("), cell.Reason)
+				}
+				if !lists.All(want, func(text string) bool { return strings.Contains(written, text) }) {
 					t.Errorf("the %s lacks the cell %+v of the row %q", format, cell, row.Name)
 				}
 			}
 		}
 	}
-	if link := `href="../../rules/1/report.html"`; !strings.Contains(page.String(), link) {
+	if link := `href="../../rules/1/report.html"`; !strings.Contains(formats["page"], link) {
 		t.Errorf("the page lacks the link %s", link)
 	}
 }

@@ -178,8 +178,8 @@ func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 	}
 	recoveries := checkers.Table{
 		Title: "Recovery after each fault",
-		Text: "Time until an operation of the workload succeeded that was sent after the fault took effect, or after it " +
-			"was healed. The final reads do not count.",
+		Text: "Time until a write succeeded that was sent after the fault took effect, or after it was healed. Reads count " +
+			"only in a workload without writes.",
 		Columns: []string{"#", "fault", "took effect", "recovered after", "healed", "recovered after"},
 	}
 	after := func(d time.Duration) string {
@@ -189,7 +189,7 @@ func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 		return duration(d)
 	}
 	for _, r := range e.Recoveries {
-		row := []string{fmt.Sprint(r.ID), histories.FaultTitle(r.Fault), clock(r.Landed), after(r.AfterHit), "–", "–"}
+		row := []string{fmt.Sprint(r.ID), r.Title(), clock(r.Landed), after(r.AfterHit), "–", "–"}
 		if r.Healed > 0 {
 			row[4], row[5] = clock(r.Healed), after(r.AfterAll)
 		}
@@ -217,7 +217,7 @@ func agreementSection(e *checkers.AgreementEvidence) Section {
 }
 
 func faultsSection(e *checkers.FaultsEvidence) Section {
-	text := fmt.Sprintf("%d planned, %d took effect, %d healed, %s.", e.Planned, e.Landed, e.Healed, e.OnLeaderText())
+	text := faultCounts(e) + "."
 	var byName []string
 	for _, name := range slices.Sorted(maps.Keys(e.ByName)) {
 		byName = append(byName, fmt.Sprintf("%s %d", histories.FaultTitle(name), e.ByName[name]))
@@ -245,7 +245,7 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 	}
 	for _, f := range e.Faults {
 		t.Rows = append(t.Rows, []string{
-			histories.FaultTitle(f.Name), grouped(f.Landed), ofLeader(f.OnLeader),
+			f.Title(), grouped(f.Landed), ofLeader(f.OnLeader),
 			ofLeader(f.LeaderInMinority), ofLeader(f.LeaderInMajority),
 			duration(f.InForce), grouped(f.InFlight), grouped(f.During),
 		})

@@ -32,7 +32,7 @@ func (f *faultView) Whom() string {
 	switch {
 	case nodes == "":
 		return f.Target
-	case f.Target == "" || f.namesItsNodes():
+	case f.Target == "" || f.Target == "one" || f.namesItsNodes():
 		return nodes
 	case f.Target == "leader" || f.Target == "follower":
 		return f.Target + " " + nodes + ofGroup(f.Group)

@@ -20,7 +20,7 @@ func (r *Run) figures(result checkers.Result) (summary, table string) {
 	switch e := result.Evidence.(type) {
 	case *checkers.CoverageEvidence:
 		if len(e.Faults) > 0 {
-			return coverageFigures(e)
+			return r.coverageFigures(e)
 		}
 	case *checkers.LeadersEvidence:
 		if len(e.Terms) > 0 && !hasGroups(e) {
@@ -48,7 +48,7 @@ func leadersOfTerms(e *checkers.LeadersEvidence) string {
 	return text
 }
 
-func coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
+func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
 	const indent = "             " // of the names of the checkers
 	var text strings.Builder
 	rows := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
@@ -62,13 +62,54 @@ func coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
 		} else if f.LeaderInMinority > 0 {
 			onLeader += fmt.Sprintf(" (%d in a minority)", f.LeaderInMinority)
 		}
-		fmt.Fprintf(rows, "%s  %s\t%d\t%s\t%.1f s\t%d\n", indent, printable(oneLine(histories.FaultTitle(f.Name))), f.Landed,
-			onLeader, f.InForce.Seconds(), f.During)
+		fmt.Fprintf(rows, "%s  %s\t%d\t%s\t%.1f s\t%d\n", indent, printable(oneLine(f.Title())), f.Landed, onLeader,
+			f.InForce.Seconds(), f.During)
 	}
 	_ = rows.Flush() // it writes to memory
-	summary = Plural(total, "fault") + " took effect"
+	summary = r.effectiveFaults(total)
 	if e.LeaderUnknown {
 		summary += "; " + (&checkers.FaultsEvidence{LeaderUnknown: true}).OnLeaderText()
 	}
 	return summary, text.String()
+}
+
+// effectiveFaults says how many faults have taken effect, and why the other planned ones have not.
+func (r *Run) effectiveFaults(effective int) string {
+	e := checkers.Find[*checkers.FaultsEvidence](r.Results...)
+	if e == nil || e.Planned <= effective {
+		return Plural(effective, "fault") + " took effect"
+	}
+	// The evidence also counts a fault as skipped that another one has ended early, but the table has such a fault.
+	skipped, late := 0, 0
+	for _, step := range histories.FaultIntervals(r.History) {
+		switch missed := step.Last(histories.Missed); {
+		case step.First(histories.TookEffect).Happened() || !missed.Happened():
+		case missed.Fault.Late:
+			late++
+		case len(missed.Fault.Beside) > 0:
+			skipped++
+		}
+	}
+	return fmt.Sprintf("%d of %d planned faults took effect%s", effective, e.Planned, whatPrevented(skipped, late))
+}
+
+// whatPrevented explains the planned faults without effect, in parentheses. It returns "" if there are none.
+func whatPrevented(skipped, late int) string {
+	var reasons []string
+	if skipped > 0 {
+		reasons = append(reasons, fmt.Sprintf("other active faults prevented %d", skipped))
+	}
+	if late > 0 {
+		reasons = append(reasons, fmt.Sprintf("the end of the run prevented %d", late))
+	}
+	if len(reasons) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(reasons, ", and ") + ")"
+}
+
+// faultCounts says what has become of the planned faults.
+func faultCounts(e *checkers.FaultsEvidence) string {
+	return fmt.Sprintf("%d planned, %d took effect%s, %d healed, %s", e.Planned, e.Landed,
+		whatPrevented(e.Skipped, e.Late), e.Healed, e.OnLeaderText())
 }

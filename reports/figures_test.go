@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 )
 
 func TestTheTerminalShowsTheCoverageAsATable(t *testing.T) {
@@ -25,5 +26,25 @@ func TestTheTerminalShowsTheCoverageAsATable(t *testing.T) {
 	result.Verdict = checkers.Unknown // the summary names the demands that were not met
 	if summary, table := new(Run).figures(result); summary != "long" || table != "" {
 		t.Errorf("%s\n%s", summary, table)
+	}
+}
+
+func TestTheTerminalSaysWhyFewerFaultsTookEffectThanWerePlanned(t *testing.T) {
+	run := &Run{Results: []checkers.Result{{Evidence: &checkers.FaultsEvidence{Planned: 4}}}}
+	for _, fault := range []histories.Fault{
+		{ID: 1, Phase: histories.TookEffect},
+		{ID: 1, Phase: histories.Missed, Beside: []string{"kill (step 9)"}},
+		{ID: 2, Phase: histories.Missed, Beside: []string{"kill (step 9)"}},
+		{ID: 3, Phase: histories.Missed, Late: true},
+		{ID: 4, Phase: histories.Missed, Late: true, Beside: []string{"kill (step 9)"}},
+	} {
+		run.History = append(run.History, histories.Event{Process: histories.Nemesis, Fault: &fault})
+	}
+	const want = "1 of 4 planned faults took effect (other active faults prevented 1, and the end of the run prevented 2)"
+	if got := run.effectiveFaults(1); got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+	if got := run.effectiveFaults(4); got != "4 faults took effect" {
+		t.Errorf("without a missing fault: %q", got)
 	}
 }

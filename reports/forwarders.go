@@ -40,7 +40,7 @@ type Digest = rundir.Digest
 // Measures are the performance figures of one run, or of several runs of one system.
 type Measures = rundir.Measures
 
-// Recoveries are the times from when faults took effect until an operation succeeded that was sent after that.
+// Recoveries are the times from when faults took effect until a write succeeded that was sent after that.
 type Recoveries = rundir.Recoveries
 
 // Measure combines the results of runs.

@@ -113,9 +113,9 @@ func (r *Run) backgroundOf(e *histories.Event) []happening {
 		r.Faults[f.Name].Silences:
 		return []happening{happeningAt("nemesis", e.Time, safeLine("restart "+strings.Join(f.Nodes, " "), 50), false)}
 	case f != nil && (f.Phase == histories.TookEffect || f.Phase == histories.Healed):
-		text := histories.FaultTitle(f.Name) + " " + cmp.Or(f.Detail, f.Target)
+		text := f.Title() + " " + cmp.Or(f.Detail, f.Target)
 		if f.Phase == histories.Healed {
-			text = histories.FaultTitle(f.Name) + " healed"
+			text = f.Title() + " healed"
 		}
 		return []happening{happeningAt("nemesis", e.Time, safeLine(text, 50), false)}
 	case e.Status != nil && e.Status.Up && e.Status.Role == "leader":

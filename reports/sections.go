@@ -135,9 +135,7 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 		})
 	}
 	if e := checkers.Find[*checkers.FaultsEvidence](r.Results...); e != nil {
-		facts = append(facts, Field{
-			"faults", fmt.Sprintf("%d planned, %d took effect, %d healed, %s", e.Planned, e.Landed, e.Healed, e.OnLeaderText()),
-		})
+		facts = append(facts, Field{"faults", faultCounts(e)})
 	}
 	return append(facts, Field{"Capsize", r.Version})
 }

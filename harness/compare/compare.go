@@ -8,10 +8,12 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -61,7 +63,9 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 	seed := cmp.Or(o.Plan.Seed, harness.NewSeed())
 	c := &comparer{
 		Options: o, out: out, plans: plans, measured: make([][][]checkers.Result, len(plans)), worst: harness.StatusValid,
-		result: &reports.Comparison{Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads()},
+		result: &reports.Comparison{
+			Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads(), Started: time.Now().UTC(),
+		},
 	}
 	for i, name := range shortNames(plans) {
 		c.result.Systems = append(c.result.Systems, reports.Compared{
@@ -179,6 +183,10 @@ func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harne
 	if plan.Workload == c.workloads()[0] && judgement.Status != harness.StatusFailed {
 		run.Measures = new(reports.Measure(judgement.Results))
 		c.measured[i] = append(c.measured[i], judgement.Results)
+		if facts, err := rundir.LoadFacts(rundir.Directory(report.Dir)); err == nil && facts.Alarm != nil {
+			c.result.Notes = append(c.result.Notes, fmt.Sprintf("the run of %s with the seed %d was stopped at its "+
+				"violation, so its measures may cover fewer faults than those of the other systems", system.Name, plan.Seed))
+		}
 	}
 	system.Runs = append(system.Runs, run)
 	system.Version = cmp.Or(system.Version, versionOf(plan, report))
@@ -224,6 +232,7 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 	result, err := search.Rules(ctx, options, c.ruleNames())
 	if err != nil {
 		system.Obstacle = err.Error()
+		system.Checklist = &reports.ComparedChecklist{Verdict: harness.StatusFailed.String(), Headline: err.Error()}
 		c.worst = c.worst.Worse(harness.StatusFailed)
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // SystemError is the reason why one of the systems cannot take the tests.
@@ -140,6 +141,9 @@ func shortNames(plans []harness.Plan) []string {
 func shortName(plan harness.Plan) string {
 	switch {
 	case plan.SystemFile != "":
+		if spec, err := command.Load(plan.SystemFile); err == nil {
+			return spec.Name
+		}
 		return strings.TrimSuffix(filepath.Base(plan.SystemFile), filepath.Ext(plan.SystemFile))
 	case plan.NodeBinary != "":
 		return plan.System + "=" + filepath.Base(plan.NodeBinary)

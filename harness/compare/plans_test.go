@@ -2,6 +2,8 @@ package compare
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -65,5 +67,21 @@ func TestTheSettingsIncludeTheDefaultsThatAreTurnedOn(t *testing.T) {
 	}
 	if slices.Contains(got, "election-timeout=1s") || slices.Contains(got, "graceful-stop=false") {
 		t.Errorf("the settings are %q, want neither a replaced default nor one that is turned off", got)
+	}
+}
+
+func TestAColumnHasTheNameFromItsSystemFile(t *testing.T) {
+	o := optionsFor()
+	for _, name := range []string{"alpha", "beta", "beta"} {
+		path := filepath.Join(t.TempDir(), "system.yaml")
+		text := "name: " + name + "\nports: {client: {number: 1}}\nstart: [node]\nclient: {program: [client]}\n"
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o.Systems = append(o.Systems, path)
+	}
+	got := shortNames(lists.Map(o.Systems, o.planOf))
+	if want := []string{"alpha", "beta", "beta (2)"}; !slices.Equal(got, want) {
+		t.Errorf("the columns are named %q, want %q", got, want)
 	}
 }

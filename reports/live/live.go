@@ -178,7 +178,7 @@ func (s *State) Groups() (all, led int) { return s.led.Groups() }
 func (s *State) GroupsLedBy(node string) int { return s.led.By(node) }
 
 func (s *State) fault(e *histories.Event) {
-	what := histories.FaultTitle(e.Fault.Name)
+	what := e.Fault.Title()
 	if e.Fault.Detail != "" {
 		what += " of " + e.Fault.Detail
 	}

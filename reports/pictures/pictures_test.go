@@ -114,7 +114,7 @@ func TestEveryPictureTellsOfWhichRunItIsAndWhatItsSignsMean(t *testing.T) {
 		"timeline":  {"n1", "n2", "n3", "term 3", "paused", "one of two leaders of a term"},
 	} {
 		text := words(t, files[name+".svg"])
-		for _, want := range append(wants, "INVALID: raftnode, seed 5", "Stale read on n1", "pause one n2", "active fault", "violation") {
+		for _, want := range append(wants, "INVALID: raftnode, seed 5", "Stale read on n1", "pause n2", "active fault", "violation") {
 			if !strings.Contains(text, want) {
 				t.Errorf("%s.svg lacks %q", name, want)
 			}

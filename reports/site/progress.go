@@ -215,7 +215,7 @@ func (p *Progress) bands(seconds int) []shape {
 		var band outline
 		if from := max(f.From.Seconds()-begin, 0); to-begin > from {
 			band.box(from, 0, to-begin-from, 100)
-			list = append(list, shape{Class: "band", D: band.String(), Title: histories.FaultTitle(f.Name) + " " + f.Detail})
+			list = append(list, shape{Class: "band", D: band.String(), Title: f.Title() + " " + f.Detail})
 		}
 	}
 	return list

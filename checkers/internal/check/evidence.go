@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -268,7 +269,12 @@ type FaultCoverage struct {
 	InFlight int `json:"inFlight"`
 	// During counts the operations that were in flight at any time during the faults.
 	During int `json:"during"`
+	// Label has the names by which the user has asked for the faults. It is empty if Name is enough.
+	Label string `json:"label,omitempty"`
 }
+
+// Title returns the name of the faults for people.
+func (f FaultCoverage) Title() string { return cmp.Or(f.Label, histories.FaultTitle(f.Name)) }
 
 // Statistics counts the clients' operations.
 type Statistics struct {
@@ -279,7 +285,9 @@ type Statistics struct {
 	// Phases has the rates before, during and after the faults.
 	Phases []PhaseRate `json:"phases"`
 	Under  []FaultRate `json:"under,omitempty"`
-	// CalmP99 is the 99th percentile of the latencies of the successful operations that no fault overlapped.
+	// CalmOK counts the successful operations that lie wholly before or between the faults, and CalmP99 is the 99th
+	// percentile of their latencies.
+	CalmOK  int           `json:"calmOK,omitempty"`
 	CalmP99 time.Duration `json:"calmP99,omitempty"`
 }
 
@@ -294,6 +302,9 @@ type FaultRate struct {
 	// P50 and P99 are quantiles of their latencies.
 	P50 time.Duration `json:"p50"`
 	P99 time.Duration `json:"p99"`
+	// Failed counts the operations of that time that failed or have no result, so that the quantiles lack them. A false
+	// condition is no failure.
+	Failed int `json:"failed,omitempty"`
 }
 
 // Counts has the outcomes of one kind of operation, and the latencies of the ok ones.
@@ -331,7 +342,7 @@ func (e *CoverageEvidence) String() string {
 			onLeader = "leader unknown"
 		}
 		parts[i] = fmt.Sprintf("%s %d× (%s, active for %s, %s)",
-			histories.FaultTitle(f.Name), f.Landed,
+			f.Title(), f.Landed,
 			onLeader, Seconds(f.InForce), words.Plural(f.During, "concurrent operation"))
 		if f.LeaderInMinority > 0 {
 			parts[i] = strings.TrimSuffix(parts[i], ")") + fmt.Sprintf(", %d with the leader in a minority)", f.LeaderInMinority)

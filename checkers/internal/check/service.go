@@ -14,6 +14,9 @@ type AvailabilityEvidence struct {
 	Bound time.Duration `json:"bound"`
 	// Share is the share of the clients' time without an outage.
 	Share float64 `json:"share"`
+	// WriteShare is that share if only writes count, because some systems answer reads without a leader. In a workload
+	// without writes it equals Share.
+	WriteShare float64 `json:"writeShare"`
 	// Nodes has that share for the operations on each node.
 	Nodes      map[string]float64 `json:"nodes"`
 	Outages    []Outage           `json:"outages,omitempty"`
@@ -28,21 +31,27 @@ type Outage struct {
 	Faults []string `json:"faults,omitempty"`
 }
 
-// Recovery is the time after a fault until an operation succeeded that was sent after it.
+// Recovery is the time after a fault until a write succeeded that was sent after it. Reads count only in a workload
+// without writes, because some systems answer them without a leader.
 type Recovery struct {
 	// ID identifies the fault.
 	ID    int    `json:"id"`
 	Fault string `json:"fault"`
-	// Leader is true if the fault stopped or isolated the leader.
+	// Leader is true if the fault stopped or isolated a leader that no other active fault had taken.
 	Leader bool          `json:"leader,omitempty"`
 	Landed time.Duration `json:"landed"`
-	// AfterHit is measured from when the fault took effect. It is negative if no operation succeeded.
+	// AfterHit is measured from when the fault took effect. It is negative if no write succeeded.
 	AfterHit time.Duration `json:"afterHit"`
 	// Healed is when the fault was healed, or 0 if it was not.
 	Healed time.Duration `json:"healed,omitempty"`
-	// AfterAll is measured from when the fault was healed. It is negative if no operation succeeded.
+	// AfterAll is measured from when the fault was healed. It is negative if no write succeeded.
 	AfterAll time.Duration `json:"afterHeal,omitempty"`
+	// Drawn is the entry of --nemesis for which the fault was chosen. It is empty for a written step.
+	Drawn string `json:"drawn,omitempty"`
 }
+
+// Title returns the name of the fault for people.
+func (r Recovery) Title() string { return histories.StepTitle(r.Fault, r.Drawn) }
 
 // ErrorsEvidence has the errors by kind.
 type ErrorsEvidence struct {

@@ -104,9 +104,9 @@ func (v Violation) SituationIn(run *Run) *Situation {
 // described returns a fault as the run's progress line does.
 func described(f *histories.Fault) string {
 	if f.Detail == "" {
-		return histories.FaultTitle(f.Name) + " " + strings.Join(f.Nodes, " ")
+		return f.Title() + " " + strings.Join(f.Nodes, " ")
 	}
-	return histories.FaultTitle(f.Name) + " " + f.Detail
+	return f.Title() + " " + f.Detail
 }
 
 func leading(leads map[string]string) []string {

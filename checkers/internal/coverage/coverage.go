@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/excuses"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -50,6 +51,9 @@ func (c *Coverage) Check(_ context.Context, run *check.Run) check.Result {
 	evidence := &check.CoverageEvidence{LeaderUnknown: isLeaderUnknown(run.History)}
 	for _, span := range spans {
 		addSpan(evidence, span)
+	}
+	for i, fault := range evidence.Faults {
+		evidence.Faults[i].Label = labelOf(fault.Name, spans)
 	}
 	for _, damage := range excuses.ByFaults(run.Breaches) {
 		if run.Checksums && damage.Detectable {
@@ -174,6 +178,27 @@ func (d Demand) missed(spans []faultSpan) string {
 		return ""
 	}
 	return d.What + ": " + strings.Join(short, ", ")
+}
+
+// labelOf returns the title of a fault with the entries of --nemesis for which it was chosen, as in "pause (for
+// stale-leader)". It returns "" if the usual title says as much.
+func labelOf(name string, spans []faultSpan) string {
+	var entries []string
+	for _, s := range spans {
+		if s.fault.Name == name && s.fault.Drawn != "" && !slices.Contains(entries, s.fault.Drawn) {
+			entries = append(entries, s.fault.Drawn)
+		}
+	}
+	title := histories.FaultTitle(name)
+	hasOwnTitle := func(entry string) bool { return histories.StepTitle(name, entry) != title }
+	needsMention := func(entry string) bool { return hasOwnTitle(entry) || histories.EntryBeside(name, entry) != "" }
+	switch {
+	case len(entries) == 1 && hasOwnTitle(entries[0]):
+		return entries[0]
+	case slices.ContainsFunc(entries, needsMention):
+		return title + " (for " + lists.And(entries) + ")"
+	}
+	return ""
 }
 
 func addSpan(e *check.CoverageEvidence, s faultSpan) {

@@ -85,3 +85,24 @@ func TestAFaultThatBreaksAnAssumptionIsTold(t *testing.T) {
 		t.Errorf("%+v", check.Find[*check.CoverageEvidence](got))
 	}
 }
+
+func TestAFaultHasTheNamesThatTheUserGave(t *testing.T) {
+	for _, test := range []struct{ name, entries, want string }{
+		{"clock", "clock-pause clock-pause", "clock-pause"},
+		{"clock", "clock-pause clock", "clock (for clock-pause and clock)"},
+		{"pause", "stale-leader", "pause (for stale-leader)"},
+		{"pause", "pause", "pause"},
+		{"term", "all", "SIGTERM"},
+	} {
+		run := new(check.Run)
+		for i, entry := range strings.Fields(test.entries) {
+			run.History = append(run.History, histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{
+				ID: i + 1, Name: test.name, Drawn: entry, Phase: histories.TookEffect, Proof: []string{"seen"},
+			}})
+		}
+		evidence := check.Find[*check.CoverageEvidence](new(Coverage).Check(t.Context(), run))
+		if got := evidence.Faults[0].Title(); got != test.want {
+			t.Errorf("%s for %s has the title %q, want %q", test.name, test.entries, got, test.want)
+		}
+	}
+}

@@ -204,7 +204,7 @@ func (r *faultRecord) late() bool {
 
 func addRecord(e *check.FaultsEvidence, r *faultRecord) {
 	problem := func(format string, args ...any) {
-		name := fmt.Sprintf("fault %d (%s of %s): ", r.fault.ID, histories.FaultTitle(r.fault.Name), target(r.fault))
+		name := fmt.Sprintf("fault %d (%s of %s): ", r.fault.ID, r.fault.Title(), target(r.fault))
 		e.Problems = append(e.Problems, name+fmt.Sprintf(format, args...))
 	}
 	switch {

@@ -164,7 +164,7 @@ func (x *Excuser) unhealedFault(f *check.Finding) string {
 		return ""
 	}
 	return "not every fault was healed (" + lists.Join(stuck, ", ", func(fault *histories.Fault) string {
-		return fmt.Sprintf("%s of %s", histories.FaultTitle(fault.Name), strings.Join(fault.Nodes, " "))
+		return fmt.Sprintf("%s of %s", fault.Title(), strings.Join(fault.Nodes, " "))
 	}) + ")"
 }
 

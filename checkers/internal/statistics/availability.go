@@ -59,8 +59,22 @@ func (a *Availability) Check(_ context.Context, run *check.Run) check.Result {
 			_, e.Nodes[node] = outages(asked, end, e.Bound)
 		}
 	}
-	measureRecoveries(e, run, all)
+	writes := writesAmong(all)
+	_, e.WriteShare = outages(writes, end, e.Bound)
+	measureRecoveries(e, run, writes)
 	return check.Result{Verdict: check.Valid, Evidence: e, Summary: describeAvailability(e)}
+}
+
+// writesAmong returns the operations that need a leader with a quorum, or all of them if the workload has no writes. It
+// omits a write whose condition was false, which is neither a success nor a sign of an outage.
+func writesAmong(all []histories.Operation) []histories.Operation {
+	writes := lists.Filter(all, func(op histories.Operation) bool {
+		return histories.IsUpdate(op.F, op.Input) && !op.Refused
+	})
+	if len(writes) == 0 {
+		return all
+	}
+	return writes
 }
 
 // outages returns the times longer than bound in which clients sent operations and none succeeded, and the share of the
@@ -118,16 +132,18 @@ func measureRecoveries(e *check.AvailabilityEvidence, run *check.Run, all []hist
 		}
 		return earliest[i] - at
 	}
-	for _, fault := range histories.FaultIntervals(run.History) {
+	faults := histories.FaultIntervals(run.History)
+	for _, fault := range faults {
 		effect := fault.First(histories.TookEffect)
 		precedesClients := len(all) > 0 && fault.Last(histories.Healed).Time < all[0].Call
 		if !effect.Happened() || precedesClients {
 			continue
 		}
 		f := effect.Fault
+		isLoss := tookLeader(run.Faults.Of(f.Name), f) && !wasLeaderTaken(run, faults, effect)
 		recovery := check.Recovery{
-			ID: f.ID, Fault: f.Name, Leader: tookLeader(run.Faults.Of(f.Name), f),
-			Landed: effect.Time, AfterHit: after(effect.Time),
+			ID: f.ID, Fault: f.Name, Leader: isLoss,
+			Landed: effect.Time, AfterHit: after(effect.Time), Drawn: f.Drawn,
 		}
 		if healed := fault.Last(histories.Healed); healed.Happened() {
 			recovery.Healed = healed.Time
@@ -146,6 +162,20 @@ func tookLeader(effect histories.FaultEffect, f *histories.Fault) bool {
 	return effect.TakesLeader && f.Leader != "" && slices.Contains(f.Nodes, f.Leader)
 }
 
+// wasLeaderTaken reports whether another fault that was still active had already taken the leader at which a fault was
+// aimed. The election is then under way or over, so the recovery would look faster than any election.
+func wasLeaderTaken(run *check.Run, faults []histories.FaultInterval, effect histories.FaultEvent) bool {
+	return slices.ContainsFunc(faults, func(other histories.FaultInterval) bool {
+		began := other.First(histories.TookEffect)
+		if !began.Happened() || began.Position >= effect.Position || began.Fault.Leader != effect.Fault.Leader {
+			return false
+		}
+		healed := other.Last(histories.Healed)
+		isActive := !healed.Happened() || healed.Position > effect.Position
+		return isActive && tookLeader(run.Faults.Of(began.Fault.Name), began.Fault)
+	})
+}
+
 func describeAvailability(e *check.AvailabilityEvidence) string {
 	parts := []string{fmt.Sprintf("available %.1f %% of the time", 100*e.Share)}
 	if len(e.Outages) > 0 {
@@ -157,7 +187,7 @@ func describeAvailability(e *check.AvailabilityEvidence) string {
 		slowest := slices.MaxFunc(e.Recoveries, func(a, b check.Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
 		if slowest.AfterHit >= 0 {
 			parts = append(parts, fmt.Sprintf("slowest recovery %s (fault %d, %s)", words.Duration(slowest.AfterHit),
-				slowest.ID, histories.FaultTitle(slowest.Fault)))
+				slowest.ID, slowest.Title()))
 		}
 		if open := lists.Filter(e.Recoveries, func(r check.Recovery) bool { return r.AfterHit < 0 }); len(open) > 0 {
 			parts = append(parts, "the workload ended before a recovery from "+words.Plural(len(open), "fault"))

@@ -96,3 +96,45 @@ func TestAnOutageThatNeverEndsIsOne(t *testing.T) {
 		}
 	}
 }
+
+func TestReadsWithoutALeaderAreNoRecovery(t *testing.T) {
+	// Every second operation is a write, and only the writes fail during two seconds.
+	isWrite := func(at time.Duration) bool { return at/(10*time.Millisecond)%2 == 0 }
+	isLeaderless := within(3*time.Second, 5*time.Second)
+	events := traffic(func(at time.Duration) bool { return isWrite(at) && isLeaderless(at) }, never)
+	for i := 0; i < len(events); i += 2 {
+		if isWrite(events[i].Time) {
+			events[i].F = "write"
+			events[i+1].F = "write"
+		}
+	}
+	kill := &histories.Fault{ID: 1, Name: "kill", Phase: histories.TookEffect}
+	events = append(events, histories.Event{Time: 3 * time.Second, Process: histories.Nemesis, Fault: kill})
+	result := new(Availability).Check(t.Context(), &check.Run{History: events, Faults: checktest.Effects})
+	e := check.Find[*check.AvailabilityEvidence](result)
+	if got := e.Recoveries[0].AfterHit; got != 2010*time.Millisecond {
+		t.Errorf("the recovery took %s, want the 2.01s until the first write", got)
+	}
+	if e.Share != 1 || e.WriteShare < 0.79 || e.WriteShare > 0.81 {
+		t.Errorf("the availability is %v, and %v for writes, want 1 and 0.8", e.Share, e.WriteShare)
+	}
+}
+
+func TestALeaderIsLostOnlyOnce(t *testing.T) {
+	events := traffic(never, never)
+	pause := func(second time.Duration, id int, phase histories.Phase, leader string) {
+		fault := &histories.Fault{ID: id, Name: "pause", Phase: phase, Nodes: []string{leader}, Leader: leader}
+		events = append(events, histories.Event{Time: second * time.Second, Process: histories.Nemesis, Fault: fault})
+	}
+	pause(1, 1, histories.TookEffect, "n1")
+	pause(2, 2, histories.TookEffect, "n1")
+	pause(3, 3, histories.TookEffect, "n2")
+	pause(4, 3, histories.Healed, "n2")
+	pause(5, 4, histories.TookEffect, "n2")
+	result := new(Availability).Check(t.Context(), &check.Run{History: events, Faults: checktest.Effects})
+	for i, want := range []bool{true, false, true, true} {
+		if got := check.Find[*check.AvailabilityEvidence](result).Recoveries[i]; got.Leader != want {
+			t.Errorf("the recovery %+v must have Leader %t", got, want)
+		}
+	}
+}

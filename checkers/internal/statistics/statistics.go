@@ -36,9 +36,10 @@ func (s *Stats) Check(_ context.Context, run *check.Run) check.Result {
 		c.add(&operations[i])
 		updates.add(&operations[i])
 	}
+	calm := calmLatencies(run.History, operations)
 	statistics := &check.Statistics{
 		Operations: c.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
-		CalmP99: calmLatency(run.History, operations),
+		CalmOK: len(calm), CalmP99: quantile(calm, 0.99),
 	}
 	return s.result(statistics, cmp.Or(updates.noneSucceeded(), readOnly(run.History, operations)))
 }
@@ -275,8 +276,11 @@ func underFaults(events []histories.Event, operations []histories.Operation) []c
 		r := check.FaultRate{Fault: name, For: length(times)}
 		var latencies []time.Duration
 		for i := range operations {
-			if op := &operations[i]; op.Type == histories.OK && during(times, op.Return) {
+			switch op := &operations[i]; {
+			case op.Type == histories.OK && during(times, op.Return):
 				latencies = append(latencies, op.Return-op.Call)
+			case op.Type != histories.OK && !op.Refused && during(times, op.Call):
+				r.Failed++
 			}
 		}
 		slices.Sort(latencies)
@@ -287,10 +291,14 @@ func underFaults(events []histories.Event, operations []histories.Operation) []c
 	return rates
 }
 
-// calmLatency returns the 99th percentile of the latencies of the successful operations that no fault overlapped.
-func calmLatency(events []histories.Event, operations []histories.Operation) time.Duration {
+// calmLatencies returns the sorted latencies of the successful operations that lie wholly before or between the faults.
+// The throughput without faults covers the same time. It omits the end of a run, where the final reads set the pace.
+func calmLatencies(events []histories.Event, operations []histories.Operation) []time.Duration {
 	whole, _ := clientTime(events)
 	faults := faultTimes(events, whole.to, "")
+	if len(faults) > 0 {
+		faults[len(faults)-1].to = histories.Forever
+	}
 	var latencies []time.Duration
 	for i := range operations {
 		op := &operations[i]
@@ -299,7 +307,7 @@ func calmLatency(events []histories.Event, operations []histories.Operation) tim
 		}
 	}
 	slices.Sort(latencies)
-	return quantile(latencies, 0.99)
+	return latencies
 }
 
 // during reports whether a time is in one of the intervals, which are in order.

@@ -149,7 +149,7 @@ func TestClientsAreMeasuredUnderEachFault(t *testing.T) {
 		fault(l, 9, 3, "kill", histories.Healed)
 		l.Asks("n1", 9, 10, histories.OK, false)
 	}))
-	want := []check.FaultRate{{Fault: "kill", For: 4 * time.Second, OK: 2, PerSec: 0.5, P50: 500 * time.Millisecond, P99: time.Second}}
+	want := []check.FaultRate{{Fault: "kill", For: 4 * time.Second, OK: 2, PerSec: 0.5, P50: 500 * time.Millisecond, P99: time.Second, Failed: 1}}
 	if diff := cmp.Diff(want, s.Under); diff != "" {
 		t.Error(diff)
 	}
@@ -166,8 +166,12 @@ func TestTheLatencyWithoutFaultsOmitsEachOperationThatAFaultOverlaps(t *testing.
 		read.Type = histories.OK
 		l.At(5, read)
 		l.Asks("n1", 6, 7, histories.OK, false)
+		l.Fault(8, 2, histories.Inject, "n1")
+		l.Fault(9, 2, histories.Healed, "n1")
+		// The throughput without faults does not count the time after the last fault either.
+		l.Asks("n1", 10, 12, histories.OK, false)
 	}))
-	if s.CalmP99 != time.Second || s.Operations[""].P99 != 4*time.Second {
+	if s.CalmOK != 2 || s.CalmP99 != time.Second || s.Operations[""].P99 != 4*time.Second {
 		t.Errorf("the p99 is %s without faults and %s in all, want 1s and 4s", s.CalmP99, s.Operations[""].P99)
 	}
 }

@@ -149,7 +149,7 @@ func (w *Step) endAtRestart(run *check.Run, step histories.FaultInterval, exits 
 
 // StepName names a step in the reason of an excuse, as in "step 3 (disk)".
 func StepName(f *histories.Fault) string {
-	return fmt.Sprintf("step %d (%s)", f.ID, histories.FaultTitle(f.Name))
+	return fmt.Sprintf("step %d (%s)", f.ID, f.Title())
 }
 
 // undoTimeout is how long a failed injection is assumed to take to be undone, in a history that does not record it.

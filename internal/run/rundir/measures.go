@@ -21,36 +21,47 @@ type Measures struct {
 	LeaderLoss Recoveries           `json:"leaderLoss"` // after the leader was killed, paused or isolated
 	Partition  Recoveries           `json:"partition"`  // after any partition
 	Under      []checkers.FaultRate `json:"under,omitempty"`
-	// CalmP99 is like P99, but counts only the operations that no fault overlapped.
+	// CalmP99 is like P99, but counts only the operations before and between the faults. Like the percentiles in Under,
+	// it omits the runs with too few operations, and is 0 if no run has enough.
 	CalmP99 time.Duration `json:"calmP99,omitempty"`
+	// Writable is like Served, but counts only writes.
+	Writable float64 `json:"writable,omitempty"`
 }
 
-// Recoveries are the times from when faults took effect until an operation succeeded that was sent after that.
+// A percentile needs enough operations. The p99 of fewer than 100 is merely the slowest of them.
+const (
+	MinOperationsForP99 = 100
+	minOperationsForP50 = 10
+)
+
+// Recoveries are the times from when faults took effect until a write succeeded that was sent after that.
 type Recoveries struct {
 	Times  []time.Duration `json:"times,omitempty"` // in order
-	Never  int             `json:"never,omitempty"` // faults after which no operation succeeded
+	Never  int             `json:"never,omitempty"` // faults after which no write succeeded
 	Median time.Duration   `json:"median,omitempty"`
 	Most   time.Duration   `json:"most,omitempty"`
+	// AfterHealing counts the times that ended only after their fault was healed.
+	AfterHealing int `json:"afterHealing,omitempty"`
 }
 
 // Measure combines the results of runs.
 func Measure(results ...[]checkers.Result) Measures {
 	var m Measures
 	var p50, p99, calmP99 []time.Duration
-	var served []float64
+	var available []*checkers.AvailabilityEvidence
 	calm, calmFor := 0, time.Duration(0)
 	under := make(map[string][]checkers.FaultRate)
 	for _, r := range slices.Concat(results...) {
 		measured := checkers.MeasurementsOf(r)
 		if a := measured.Availability; a != nil {
-			served = append(served, a.Share)
+			available = append(available, a)
 			m.recovered(a.Recoveries)
 		}
 		if measured.Operations != nil {
 			p50 = append(p50, measured.Operations[""].P50)
 			p99 = append(p99, measured.Operations[""].P99)
 		}
-		if measured.CalmP99 > 0 {
+		if measured.CalmOK >= MinOperationsForP99 {
 			calmP99 = append(calmP99, measured.CalmP99)
 		}
 		for _, phase := range measured.Phases {
@@ -64,8 +75,9 @@ func Measure(results ...[]checkers.Result) Measures {
 			under[rate.Fault] = append(under[rate.Fault], rate)
 		}
 	}
-	for _, share := range served {
-		m.Served += share / float64(len(served))
+	for _, a := range available {
+		m.Served += a.Share / float64(len(available))
+		m.Writable += a.WriteShare / float64(len(available))
 	}
 	if calmFor > 0 {
 		m.PerSec = float64(calm) / calmFor.Seconds()
@@ -83,20 +95,23 @@ func Measure(results ...[]checkers.Result) Measures {
 func (m *Measures) recovered(all []checkers.Recovery) {
 	for _, r := range all {
 		if r.Leader {
-			m.LeaderLoss.add(r.AfterHit)
+			m.LeaderLoss.add(r)
 		}
 		if (schedule.Planned{Fault: r.Fault}).About().Effect.CutsLinks {
-			m.Partition.add(r.AfterHit)
+			m.Partition.add(r)
 		}
 	}
 }
 
-func (r *Recoveries) add(took time.Duration) {
-	if took < 0 {
+func (r *Recoveries) add(recovery checkers.Recovery) {
+	if recovery.AfterHit < 0 {
 		r.Never++
 		return
 	}
-	r.Times = append(r.Times, took)
+	r.Times = append(r.Times, recovery.AfterHit)
+	if recovery.Healed > 0 && recovery.Landed+recovery.AfterHit > recovery.Healed {
+		r.AfterHealing++
+	}
 }
 
 func (r *Recoveries) finish() {
@@ -140,8 +155,12 @@ func together(fault string, rates []checkers.FaultRate) checkers.FaultRate {
 	for _, r := range rates {
 		sum.For += r.For
 		sum.OK += r.OK
-		if r.OK > 0 {
-			p50, p99 = append(p50, r.P50), append(p99, r.P99)
+		sum.Failed += r.Failed
+		if r.OK >= minOperationsForP50 {
+			p50 = append(p50, r.P50)
+		}
+		if r.OK >= MinOperationsForP99 {
+			p99 = append(p99, r.P99)
 		}
 	}
 	if sum.For > 0 {
