@@ -30,7 +30,8 @@ func Redraw(dir Directory) (*Judgement, *reports.Run, error) {
 	}
 	judgement, err := rundir.LoadJudgement(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, fmt.Errorf("%s has no verdict.json: run %s check %s first", dir, reports.Program(), dir)
+		return nil, nil, fmt.Errorf("%s has no verdict.json: run %s check %s first", dir, reports.Program(),
+			reports.ShellWord(string(dir)))
 	}
 	if err != nil {
 		return nil, nil, err

@@ -118,7 +118,7 @@ func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) 
 		warnings = e.Warnings
 	}
 	for _, warning := range warnings {
-		t.line("  %s  %s", t.paint(yellow, "warning"), safeLine(warning, concernLength))
+		t.line("  %s  %s", t.paint(yellow, "warning"), shortOutsidePasted(printable(oneLine(warning)), concernLength))
 	}
 	caveats, caveatLength := oneOfEachForm(e.Caveats), concernLength
 	if len(e.LostChecks) > 0 {
@@ -126,7 +126,7 @@ func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) 
 		caveats, caveatLength = e.Caveats, maxLossLength
 	}
 	for _, caveat := range caveats {
-		t.item("note", safeLine(caveat, caveatLength))
+		t.item("note", shortOutsidePasted(printable(oneLine(caveat)), caveatLength))
 	}
 	t.item("page", e.Page())
 	return t.String()

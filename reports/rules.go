@@ -135,7 +135,7 @@ func (t *terminal) checklist(c Checklist) {
 			t.line("  %s  %-24s  %s", label, r.Name, t.paint(dim, r.Section))
 			shared := i+1 < len(topic) && topic[i+1].Why == r.Why && r.Report == ""
 			if r.Why != "" && !shared {
-				t.line("      %s", short(printable(oneLine(r.Why)), 300))
+				t.line("      %s", shortOutsidePasted(printable(oneLine(r.Why)), 300))
 			}
 			if r.Why == "" {
 				for _, observed := range r.Evidence[:min(len(r.Evidence), maxEvidenceLines)] {

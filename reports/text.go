@@ -191,7 +191,7 @@ func (t *terminal) failure(number int, f Failure) {
 // warnings writes what is alarming, and an empty line after it.
 func (t *terminal) warnings(warnings []string) {
 	for _, warning := range warnings {
-		t.line("  %s  %s", t.paint(yellow, "warning"), short(printable(oneLine(warning)), 500))
+		t.line("  %s  %s", t.paint(yellow, "warning"), shortOutsidePasted(printable(oneLine(warning)), 500))
 	}
 	if len(warnings) > 0 {
 		t.line("")
@@ -253,7 +253,7 @@ const (
 
 // sentences writes an item with the first sentences of a text, each on a line. The report has the rest.
 func (t *terminal) sentences(name, text string) {
-	lines := lists.Map(breakLines(text), func(line string) string { return short(line, maxLine) })
+	lines := lists.Map(breakLines(text), func(line string) string { return shortOutsidePasted(line, maxLine) })
 	if len(lines) > maxSentences {
 		lines = lines[:maxSentences]
 		lines[maxSentences-1] += " …"
@@ -309,7 +309,7 @@ func (t *terminal) checkers(r *Run) {
 func (t *terminal) checkerNames(label string, results []checkers.Result) {
 	if len(results) > 0 {
 		names := lists.Join(results, ", ", func(result checkers.Result) string { return printable(oneLine(result.Checker)) })
-		t.line("  %s  %s", label, strings.Join(breakLines(names), "\n             "))
+		t.line("  %s  %s", label, names)
 	}
 }
 

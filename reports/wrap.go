@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Wrap lays out a text such as that of [WriteText] for a person. A line that would be a paragraph gets a line for each
@@ -19,7 +20,7 @@ func Wrap(text string, width int) string {
 			lines = append(lines, line)
 			continue
 		}
-		for _, sentence := range splitParagraph(line) {
+		for _, sentence := range splitParagraph(line, width) {
 			lines = append(lines, wrapLine(sentence, width))
 		}
 	}
@@ -35,8 +36,9 @@ var (
 	colours     = lazy.Compile("\x1b\\[[0-9;]*m")
 	lead        = lazy.Compile(`^.{0,44}  `) // all before the last column
 	sentenceEnd = lazy.Compile(`\. |\S\n`)
-	// copyable matches a line with a command, a path, or YAML for the system file, which may be a comment.
-	copyable = lazy.Compile(`^(  ((rerun|real|debug|report|page|repeat|exits):? |- \{)|# )`)
+	// copyable matches a line that is copied whole: a command or a path after its label, the path of a page, which may
+	// have spaces, and YAML for the system file, which may be a comment.
+	copyable = lazy.Compile(`^(  ((rerun|real|debug|report|page|repeat|next|exits):? |- \{)|# | +\S*/.*\.html$)`)
 )
 
 func isVerbatim(line string) bool {
@@ -44,14 +46,19 @@ func isVerbatim(line string) bool {
 }
 
 // splitParagraph returns the sentences of a long line, or else the line.
-func splitParagraph(line string) []string {
+func splitParagraph(line string, width int) []string {
 	plain := colours.ReplaceAllString(line, "")
 	label := lead.FindString(plain)
 	paintedLabel, isPlain := strings.CutSuffix(line, plain[len(label):])
 	if utf8.RuneCountInString(plain) < minParagraph || !isPlain {
 		return []string{line}
 	}
-	lines := breakLines(plain[len(label):])
+	split := breakLines
+	if width < maxLine {
+		// A break within a sentence would leave a ragged line, because the sentence is wrapped anyway.
+		split = splitSentences
+	}
+	lines := split(plain[len(label):])
 	margin := paintedLabel
 	for i := range lines {
 		lines[i] = margin + lines[i]
@@ -60,11 +67,16 @@ func splitParagraph(line string) []string {
 	return lines
 }
 
+func splitSentences(text string) []string {
+	sentences := strings.SplitAfter(fixSpaces(strings.TrimSpace(text)), ". ")
+	return lists.Map(sentences, func(sentence string) string { return releaseSpaces(strings.TrimSpace(sentence)) })
+}
+
 // breakLines begins a line at each sentence. It breaks one that is longer than maxLine after a clause, or else a word.
 func breakLines(text string) (lines []string) {
-	for text = strings.TrimSpace(text); text != ""; text = strings.TrimSpace(text) {
+	for text = fixSpaces(strings.TrimSpace(text)); text != ""; text = strings.TrimSpace(text) {
 		end := lineEnd(text)
-		lines = append(lines, strings.TrimSpace(text[:end]))
+		lines = append(lines, releaseSpaces(strings.TrimSpace(text[:end])))
 		text = text[end:]
 	}
 	return lines
@@ -101,7 +113,7 @@ func wrapLine(line string, width int) string {
 	}
 	var wrapped strings.Builder
 	at := 0
-	for i, word := range strings.Split(line, " ") {
+	for i, word := range strings.Split(fixSpaces(line), " ") {
 		long := utf8.RuneCountInString(colours.ReplaceAllString(word, ""))
 		switch {
 		case i == 0:
@@ -115,5 +127,5 @@ func wrapLine(line string, width int) string {
 		wrapped.WriteString(word)
 		at += long
 	}
-	return wrapped.String()
+	return releaseSpaces(wrapped.String())
 }

@@ -62,6 +62,15 @@ func TestAParagraphGetsALineForEachSentenceAlsoInALog(t *testing.T) {
 	}
 }
 
+func TestALongSentenceFillsTheLinesOfATerminal(t *testing.T) {
+	lines := strings.Split(Wrap("  note     "+strings.Repeat("name, ", 60)+"end", 80), "\n")
+	for _, line := range lines[:len(lines)-1] {
+		if len(line) < 75 || len(line) > 80 {
+			t.Errorf("a line has %d of 80 columns: %q", len(line), line)
+		}
+	}
+}
+
 func TestAViolationLeavesFurtherNotesToItsReport(t *testing.T) {
 	for verdict, want := range map[string]int{"invalid": maxSentences, "valid": 7} {
 		var text strings.Builder
