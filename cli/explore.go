@@ -28,6 +28,9 @@ func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 violation or the budget is used up. Repeat and shrink each failure, and print
 its report and the command that runs it. See docs/explore.md.
 
+checker simulate is this search in virtual time. checker nightly --search is
+this search with a memory of the failures of earlier nights.
+
 The tests differ in workload, nodes, clients, settings and faults. Options that
 you set stay fixed, and all others vary. You can set any option of checker run,
 also in the environment or in capsize.yaml. --nemesis lists the allowed faults.
@@ -61,15 +64,10 @@ wrong usage.`,
 		},
 	}
 	f := cmd.Flags()
-	f.DurationVar(&options.Budget, "budget", 10*time.Minute, "time for the calibration and the tests")
-	f.BoolVar(&options.Collect, "collect", false, "continue after a violation, and report each kind of failure")
 	f.IntVar(&options.Tests, "variants", 0,
 		"with the --config of a run: run this many tests that differ from it only in their seeds and times")
 	f.DurationVar(&options.Shrink, "shrink", 0,
 		"extra time for repeating and shrinking failures; 0 for none (default: the budget, at most 5m)")
-	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
-	f.StringVar(&workers.shard, "shard", "",
-		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
 	// Only checker nightly passes these flags, to the searches that it starts.
 	f.Func("after", "file with the rotation of earlier searches", func(file string) error {
 		options.After = new(reports.Rotation)
@@ -83,7 +81,10 @@ wrong usage.`,
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	hideSearchedDefaults(cmd)
-	addWorkerFlags(cmd, workers)
+	shared := sharedFlags{
+		budget: &options.Budget, parallel: &options.Parallel, collect: &options.Collect, workers: workers,
+	}
+	shared.addTo(cmd, 10*time.Minute)
 	cmd.MarkFlagsMutuallyExclusive("variants", "workers")
 	return cmd
 }

@@ -23,9 +23,9 @@ func newFaults() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "faults [NAME …]",
 		Short: "List the faults, or describe some",
-		Long: `List the faults and scenarios that --nemesis accepts. With names or groups,
-describe these faults and their parameters. "checker doctor" tests which of them
-a cluster supports.`,
+		Long: `List the faults and scenarios, and say which of them --nemesis accepts. With
+names or groups, describe these faults and their parameters. checker doctor
+tests which of them a cluster supports.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if markdown {
@@ -62,42 +62,46 @@ a cluster supports.`,
 	return cmd
 }
 
-// onlyScheduled begins the line with the names that --nemesis refuses, because no random schedule has them.
-const onlyScheduled = "Only with --schedule: "
+// These labels begin the lines with the faults for which --nemesis is not enough.
+const (
+	onlyScheduled   = "Only as a step of --schedule: "
+	onlyWithRelease = "Only with --upgrade-to: "
+)
 
 // faultList returns the names of all faults by group, and of the scenarios.
 func faultList() string {
-	var groups, simulated, onlyReal, scheduled []string
-	members := make(map[string][]string)
-	for _, fault := range schedule.Faults() {
-		about := fault.About()
-		group := about.GroupName()
-		if members[group] == nil {
-			groups = append(groups, group)
-		}
-		members[group] = append(members[group], about.Name)
-		if virtual.Simulates(fault, about.WithDefaults(nil)) {
-			simulated = append(simulated, about.Name)
-		}
-		if whyNotSupervised(about) != "" {
-			onlyReal = append(onlyReal, about.Name)
-		}
-		if len(about.Cards) == 0 {
-			scheduled = append(scheduled, about.Name)
-		}
+	namesIf := func(holds func(schedule.Fault, schedule.About) bool) string {
+		faults := lists.Filter(schedule.Faults(), func(f schedule.Fault) bool { return holds(f, f.About()) })
+		return lists.Join(faults, ", ", func(f schedule.Fault) string { return f.About().Name })
 	}
-	for _, group := range groups {
-		isDrawn := func(name string) bool { return !slices.Contains(scheduled, name) }
-		if !slices.ContainsFunc(members[group], isDrawn) {
-			scheduled = lists.Union(scheduled, []string{group})
+	// A group in which every fault needs a schedule is no name for --nemesis, so its row has none.
+	drawn := schedule.Groups()
+	groupOf := func(about schedule.About) string {
+		if slices.Contains(drawn, about.GroupName()) {
+			return about.GroupName()
 		}
+		return noGroup
 	}
-	text := twoColumns("GROUP", "FAULTS", groups, func(group string) string { return strings.Join(members[group], ", ") })
-	return text + "\nScenarios: " + strings.Join(schedule.ScenarioNames(), ", ") + "\n\nIn virtual time: " +
-		strings.Join(simulated, ", ") + "\n\nIn virtual time, a system file without package has the faults of a local " +
-		"cluster instead, except: " + strings.Join(onlyReal, ", ") + "\n\n" + onlyScheduled + strings.Join(scheduled, ", ") +
-		"\n\n--nemesis accepts each of the other names. checker faults NAME says what it does and where it works.\n"
+	groups := append(schedule.Without(drawn, []string{schedule.AllGroups}), noGroup)
+	table := twoColumns("GROUP", "FAULTS", groups, func(group string) string {
+		return namesIf(func(_ schedule.Fault, about schedule.About) bool { return groupOf(about) == group })
+	})
+	return table + "\n" + strings.Join([]string{
+		"Scenarios: " + strings.Join(schedule.ScenarioNames(), ", "),
+		onlyScheduled + namesIf(func(_ schedule.Fault, about schedule.About) bool { return len(about.Cards) == 0 }),
+		onlyWithRelease + namesIf(func(_ schedule.Fault, about schedule.About) bool { return about.Upgrades() }),
+		"--nemesis accepts each of the other names, if the cluster and the system support it.",
+		"A Go program in virtual time has: " + namesIf(func(f schedule.Fault, about schedule.About) bool {
+			return virtual.Simulates(f, about.WithDefaults(nil))
+		}),
+		"A system file without package has the faults of a local cluster there, except: " +
+			namesIf(func(_ schedule.Fault, about schedule.About) bool { return whyNotSupervised(about) != "" }),
+		"checker faults NAME says what a fault does and where it works.\n",
+	}, "\n\n")
 }
+
+// noGroup stands in the list for the groups that --nemesis does not accept.
+const noGroup = "–"
 
 // writeFault describes one fault.
 func writeFault(out io.Writer, fault schedule.Fault) {

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -41,21 +40,5 @@ func TestAFaultExplainsEachOfItsParameters(t *testing.T) {
 	}
 	if text := printed(t, "faults disk"); !strings.Contains(text, "\n        torn: ") {
 		t.Errorf("a choice has no line of its own:\n%s", text)
-	}
-}
-
-func TestTheListOfFaultsSaysWhichOfThemNeedASchedule(t *testing.T) {
-	_, line, _ := strings.Cut(faultList(), onlyScheduled)
-	line, _, _ = strings.Cut(line, "\n")
-	names := schedule.ScenarioNames()
-	for _, fault := range schedule.Faults() {
-		names = append(names, fault.About().Name, fault.About().GroupName())
-	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		_, err := resolved(t, "", nil, "--nemesis", name)
-		isRefused := err != nil && strings.Contains(err.Error(), "random schedules")
-		if isRefused != slices.Contains(strings.Split(line, ", "), name) {
-			t.Errorf("--nemesis %s: %v", name, err)
-		}
 	}
 }

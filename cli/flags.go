@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/maelstrom"
@@ -26,7 +27,7 @@ func values(key *plankey.Key) []string {
 	case plankey.Workload:
 		return harness.Workloads()
 	case plankey.Cluster:
-		return harness.Clusters()
+		return append(harness.Clusters(), virtual.Cluster)
 	case plankey.Load:
 		return harness.Loads()
 	case plankey.Consistency:

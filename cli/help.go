@@ -55,7 +55,8 @@ func usageText(cmd *cobra.Command, width int) string {
 		}
 		var list strings.Builder
 		for _, sub := range cmd.Commands() {
-			if sub.GroupID == group.ID && !sub.Hidden {
+			isInTable := !all && !cmd.HasParent() && hasPurpose(sub.Name())
+			if sub.GroupID == group.ID && !sub.Hidden && !isInTable {
 				fmt.Fprintf(&list, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 			}
 		}
@@ -66,10 +67,11 @@ func usageText(cmd *cobra.Command, width int) string {
 	if !all && len(flags) > maxHelpFlags {
 		shown = lists.Filter(flags, func(f *pflag.Flag) bool { return slices.Contains(commonFlags, f.Name) })
 	}
-	own, groups := groupFlags(cmd, shown)
-	section("Flags", own.FlagUsagesWrapped(width))
+	own, groups := groupFlags(cmd, slices.DeleteFunc(slices.Clone(shown), isShared))
+	section("Flags", describeFlags(own, width))
+	section(sharedHeading, describeFlags(lists.Filter(shown, isShared), width))
 	for i, group := range groups {
-		section(string(plankey.Groups[i]), group.FlagUsagesWrapped(width))
+		section(string(plankey.Groups[i]), describeFlags(group, width))
 	}
 	if more := len(flags) - len(shown); more > 0 {
 		fmt.Fprintf(&text, "\n%s --%s lists %d more flags.\n", cmd.CommandPath(), helpAll, more)
@@ -89,35 +91,37 @@ func usedFlags(cmd *cobra.Command) (used []*pflag.Flag) {
 
 // groupFlags divides flags into the command's own, and those of a plan for each of its groups. A few flags of a plan
 // need no headings, and count as its own.
-func groupFlags(cmd *cobra.Command, flags []*pflag.Flag) (own *pflag.FlagSet, groups []*pflag.FlagSet) {
+func groupFlags(cmd *cobra.Command, flags []*pflag.Flag) (own []*pflag.Flag, groups [][]*pflag.Flag) {
 	const few = 12
-	shown := slices.Clone(flags)
-	newSet := func() *pflag.FlagSet {
-		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		set.SortFlags = false
-		return set
+	own = slices.Clone(flags)
+	if cmd.Flags().Lookup("config") == nil || len(flags) <= few {
+		return own, nil
 	}
-	if cmd.Flags().Lookup("config") != nil && len(shown) > few {
-		for _, group := range plankey.Groups {
-			set := newSet()
-			names := plankey.Names(plankey.In(group)...)
-			if group == plankey.RunGroup {
-				names = append(names, "config")
-			}
-			for _, key := range names {
-				if i := slices.Index(shown, cmd.Flags().Lookup(key)); i >= 0 {
-					set.AddFlag(shown[i])
-					shown = slices.Delete(shown, i, i+1)
-				}
-			}
-			groups = append(groups, set)
+	for _, group := range plankey.Groups {
+		names := plankey.Names(plankey.In(group)...)
+		if group == plankey.RunGroup {
+			names = append(names, "config")
 		}
-	}
-	own = newSet()
-	for _, flag := range shown {
-		own.AddFlag(flag)
+		var members []*pflag.Flag
+		for _, key := range names {
+			if i := slices.Index(own, cmd.Flags().Lookup(key)); i >= 0 {
+				members = append(members, own[i])
+				own = slices.Delete(own, i, i+1)
+			}
+		}
+		groups = append(groups, members)
 	}
 	return own, groups
+}
+
+// describeFlags returns the lines of the help for some flags, in their order.
+func describeFlags(flags []*pflag.Flag, width int) string {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.SortFlags = false
+	for _, flag := range flags {
+		set.AddFlag(flag)
+	}
+	return set.FlagUsagesWrapped(width)
 }
 
 const (

@@ -30,7 +30,7 @@ func printed(t *testing.T, line string) string {
 }
 
 func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
-	order := regexp.MustCompile(`(?s)\nTest further:\n.*\nInspect:\n.*\nSet up:\n.*` +
+	order := regexp.MustCompile(`(?s)\nSearch:\n.*\nInspect:\n.*\nSet up:\n.*` +
 		`\nDevelop Capsize:\n  mutants .*  power .*  manual [^\n]*\n\nFlags:`)
 	if help := printed(t, "--help-all"); !order.MatchString(help) {
 		t.Errorf("the groups are not in order:\n%s", help)
@@ -45,10 +45,28 @@ func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
 	}
 }
 
-func TestTheHelpBeginsWithTheCommandsOfANewUser(t *testing.T) {
-	first := regexp.MustCompile(`\nStart here:\n  init .*\n  conform .*\n  rules .*\n  explore .*\n  run .*\n\nTest further:`)
-	if help := printed(t, "--help"); !first.MatchString(help) {
-		t.Errorf("the help does not begin with the commands of the tutorial:\n%s", help)
+func TestTheHelpNamesEachCommandInTheTableOfPurposesOrInAList(t *testing.T) {
+	help := printed(t, "--help")
+	for _, cmd := range newRoot(new(harness.Status)).Commands() {
+		inTable := regexp.MustCompile(`  checker ` + cmd.Name() + `\s`).MatchString(help)
+		inList := strings.Contains(help, "\n  "+cmd.Name()+"  ")
+		if inTable == inList && !cmd.Hidden && cmd.GroupID != developGroup {
+			t.Errorf("the help must have %s in either the table or a list:\n%s", cmd.Name(), help)
+		}
+	}
+}
+
+func TestTheSearchingCommandsDescribeTheirSharedFlagsAlike(t *testing.T) {
+	described := func(command string) string {
+		_, rest, _ := strings.Cut(printed(t, command+" --help-all"), sharedHeading)
+		flags, _, _ := strings.Cut(rest, "\n\n")
+		return regexp.MustCompile(` \(default \d+m0s\)`).ReplaceAllString(flags, "")
+	}
+	want := described("explore")
+	for _, command := range []string{"simulate", "nightly"} {
+		if got := described(command); got != want || !strings.Contains(got, "--budget") {
+			t.Errorf("%s has%s\nbut explore has%s", command, got, want)
+		}
 	}
 }
 

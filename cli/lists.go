@@ -43,9 +43,9 @@ var aboutWorkloads = map[string]string{
 	"list-append":           "append to lists and read them",
 	"list-transactions":     "append to lists and read them in transactions",
 	"local-reads":           "as register, with reads of a node's local state",
-	"application":           "send an application's own requests, and compare the answers",
-	"pairs":                 "send an application's changes to new keys, and read them back",
-	"plain-lock":            "acquire, renew and release locks",
+	"application":           "send an application's own requests (system file)",
+	"pairs":                 "read back an application's changes (system file)",
+	"plain-lock":            "acquire, renew and release locks (system file)",
 	"lock":                  "acquire a lock and write what it protects",
 	"members-register":      "as register, and move on from nodes that were removed",
 	"pn-counter":            "as g-counter, and subtract too (Maelstrom)",
@@ -72,7 +72,9 @@ func newSystems() *cobra.Command {
 func newWorkloads() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "workloads", Short: "List the workloads", Args: cobra.NoArgs, SuggestFor: []string{"list"},
-		Long: "List all workloads, or with --system those that this system supports.",
+		Long: `List all workloads, or with --system those that this system supports. A
+workload with the mark (Maelstrom) is for programs that speak that protocol, and
+one with (system file) needs its requests in such a file.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, from, err := configure(cmd)
 			if err != nil {

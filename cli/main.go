@@ -96,18 +96,22 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 			root.AddCommand(cmd)
 		}
 	}
-	group("Start here",
+	group("Describe a system",
 		newInit(status),
 		newConform(status),
-		newRules(status),
-		newExplore(pod, status),
-		newRun(status),
 	)
-	group("Test further",
-		newSimulate(pod, status),
+	group("Test",
+		newRun(status),
+		newRules(status),
 		newLab(status),
-		newNightly(pod, status),
 		newCompare(status),
+	)
+	group("Search",
+		newExplore(pod, status),
+		newSimulate(pod, status),
+		newNightly(pod, status),
+	)
+	group("Work on a failure",
 		newShrink(status),
 		newBisect(status),
 		newRegress(status),
@@ -170,10 +174,7 @@ func newRootWith(add func(root *cobra.Command)) *cobra.Command {
 cluster, runs concurrent clients, injects faults, records every operation, and
 checks the history.
 
-  checker run                       five reference nodes, for 30 seconds
-  checker init mine.yaml            describe your own system
-  checker rules --system mine.yaml  test it
-
+` + purposeTable() + `
 Exit status: 0 valid, 1 invalid, 2 unknown (a checker could not decide, or a
 fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 		Version:                    version(),

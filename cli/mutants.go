@@ -17,8 +17,8 @@ func newMutants(status *harness.Status) *cobra.Command {
 		Short: "Test whether real runs detect the deliberate bugs",
 		Long: `Add one deliberate bug at a time to the reference node, and test it until a
 checker detects the bug or the budget is used up. Each mutant has its own
-workload and faults; the other flags are those of "checker run". As in "checker
-explore", options that you do not set vary between the tests.
+workload and faults; the other flags are those of checker run. As in
+checker explore, options that you do not set vary between the tests.
 
 Exit status: 0 all expected bugs were detected, 1 one was missed, 2 a search had
 no verdict, 3 the harness failed.`,

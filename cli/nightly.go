@@ -45,10 +45,10 @@ type nightFlags struct {
 	workers workerOptions
 }
 
-const nightlyHelp = `Run the tests of a matrix, a YAML file, until all have run or the budget is used
-up. The default is Capsize's own, for the built-in systems; see docs/nightly.md.
-With --search, search one system for the whole budget instead, with any options
-of checker run. Order and seeds depend on the date.
+const nightlyHelp = `With --search, run the search of checker explore on one system for the whole
+budget, with any options of checker run. Otherwise run the tests of a matrix, a
+YAML file, which also has the default budget. The default matrix is Capsize's
+own. Order and seeds depend on the date. See docs/nightly.md.
 
 A night first repeats the failures of the last one in <runs>, and says which are
 new, still there or gone. It looks for the commit of each new failure.
@@ -59,8 +59,8 @@ nightly.json. They have each failure as soon as it is found.
   checker nightly --search --system mine.yaml --budget 1h
   checker nightly --only 'etcd-*' --budget 1h
   checker nightly --resume
-  checker nightly --shard 3/10      and, when all parts have run:
-  checker nightly merge part-*/runs
+  checker nightly --shard 3/10
+  checker nightly merge part-*/runs    # when all shards have run
 
 Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
 earlier failure is gone. Quarantined tests are ignored.`
@@ -99,24 +99,24 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&flags.system, "system", "",
-		"instead of a MATRIX, test this system file or system with each of its workloads, under partitions, pauses and kills")
+		"system or system file to test instead of a MATRIX; without --search, each of its workloads runs under "+
+			"partitions, pauses and kills")
 	f.BoolVar(&flags.search, "search", false,
 		"instead of a MATRIX, search the system for the whole budget, also in virtual time if it can run there")
 	f.StringVar(&flags.system, "system-file", "", "")
 	hideFlags(cmd, plankey.SystemFile)
-	f.DurationVar(&flags.budget, "budget", 0, "time limit for all runs (default that of the matrix)")
 	f.StringSliceVar(&flags.only, "only", nil, "run only the tests that match these patterns, such as 'etcd-*'")
-	f.IntVar(&flags.parallel, "parallel", 0, "number of concurrent runs; 0 for as many as processors and memory allow")
 	f.IntVar(&flags.repeat, "repeat", 0, "how often a failure is repeated (default that of the matrix)")
 	f.Uint64Var(&flags.seed, "seed", 0, "seed of the order and the runs (default the date)")
 	f.StringVar(&flags.runs, "runs", "runs", "directory for the results")
 	f.IntVar(&flags.keepDays, "keep-days", 0,
 		"days until a valid run is reduced to its reports; 0 for at the end (default that of the matrix)")
-	f.StringVar(&flags.workers.shard, "shard", "", "run only a part of the tests, such as 3/10 for the third of ten")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
-	addWorkerFlags(cmd, &flags.workers)
-	f.BoolVar(&flags.collect, "collect", false, "with --workers: run all tests, also after one has failed")
+	shared := sharedFlags{
+		budget: &flags.budget, parallel: &flags.parallel, collect: &flags.collect, workers: &flags.workers,
+	}
+	shared.addTo(cmd, 0)
 	addJSONFlag(cmd, "print nightly.json instead of the summary")
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
@@ -309,7 +309,7 @@ func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags
 
 // rerunNightly returns the command line that repeats the nightly run.
 func rerunNightly(cmd *cobra.Command, flags nightFlags) string {
-	words := append([]string{reports.Program(), cmd.Name()}, cmd.Flags().Args()...)
+	words := append([]string{reports.Program(), cmd.Name()}, lists.Map(cmd.Flags().Args(), reports.ShellWord)...)
 	for _, pattern := range flags.only {
 		words = append(words, "--only='"+strings.ReplaceAll(pattern, "'", "")+"'")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 var update = flag.Bool("update", false, "write docs/command-line.md anew")
@@ -17,6 +18,7 @@ var update = flag.Bool("update", false, "write docs/command-line.md anew")
 const (
 	referencePage  = "../docs/command-line.md"
 	referenceStart = "<!-- generated: go test ./cli -run CommandLineReference -update -->\n"
+	referenceEnd   = "\n## "
 )
 
 // TestTheCommandLineReferenceIsUpToDate compares the generated part of the page with the commands.
@@ -25,13 +27,14 @@ func TestTheCommandLineReferenceIsUpToDate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	written, generated, found := strings.Cut(string(page), referenceStart)
+	before, rest, found := strings.Cut(string(page), referenceStart)
+	generated, after, _ := strings.Cut(rest, referenceEnd)
 	if !found {
 		t.Fatalf("%s has no line %s", referencePage, referenceStart)
 	}
 	want := reference(newRoot(new(harness.Status)))
 	if *update {
-		if err := os.WriteFile(referencePage, []byte(written+referenceStart+want), 0o644); err != nil {
+		if err := os.WriteFile(referencePage, []byte(before+referenceStart+want+referenceEnd+after), 0o644); err != nil {
 			t.Fatal(err)
 		}
 		return
@@ -41,17 +44,17 @@ func TestTheCommandLineReferenceIsUpToDate(t *testing.T) {
 	}
 }
 
-// reference lists the commands. Their flags are left to the help of each command.
+// reference returns the table of purposes, and that of the flags which the searching commands share.
 func reference(root *cobra.Command) string {
 	var page strings.Builder
-	page.WriteString("\n## Commands\n")
-	for _, group := range root.Groups() {
-		fmt.Fprintf(&page, "\n| %s | purpose |\n|---|---|\n", group.Title)
-		for _, cmd := range root.Commands() {
-			if cmd.GroupID == group.ID && cmd.IsAvailableCommand() {
-				fmt.Fprintf(&page, "| `checker %s` | %s |\n", cmd.Name(), markdown(cmd.Short))
-			}
-		}
+	page.WriteString("\n| to | run |\n|---|---|\n")
+	for _, p := range purposes {
+		fmt.Fprintf(&page, "| %s | `checker %s` |\n", markdown(p.goal), p.command)
+	}
+	page.WriteString("\n| flag of `explore`, `simulate` and `nightly` | meaning |\n|---|---|\n")
+	explore, _, _ := root.Find([]string{"explore"})
+	for _, flag := range lists.Filter(usedFlags(explore), isShared) {
+		fmt.Fprintf(&page, "| `--%s` | %s |\n", flag.Name, markdown(flag.Usage))
 	}
 	return page.String()
 }

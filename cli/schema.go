@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
 )
@@ -80,9 +79,7 @@ func schemaOf(kind string) []byte {
 // file, for instance.
 func valueOf(key string) *schema.Schema {
 	switch key {
-	case "cluster": // the plan of a simulated program has a cluster that no flag needs to name
-		return schema.Text(slices.Concat(values(plankey.Named(key)), []string{virtual.Cluster})...)
-	case "workload", "load":
+	case "cluster", "workload", "load":
 		return schema.Text(values(plankey.Named(key))...)
 	}
 	s := schema.Text()

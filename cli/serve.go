@@ -21,8 +21,8 @@ func newServe() *cobra.Command {
 comparisons of two runs, trends, and the live progress of runs, searches and
 nights. The pages are read-only.
 
-  checker serve                         on localhost, port 8080 or the next free
-  checker serve --listen 0.0.0.0:8080   for other machines, without a password`,
+  checker serve                         # on localhost, port 8080 if it is free
+  checker serve --listen 0.0.0.0:8080   # for other machines, without a password`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if _, _, err := net.SplitHostPort(listen); listen != "" && err != nil {

@@ -42,19 +42,18 @@ func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	flags := simulateFlags{workers: workerOptions{pod: pod}}
 	cmd := &cobra.Command{
 		Use:   "simulate",
-		Short: "Test your program or the reference node in virtual time",
-		Long: `Search a program for bugs in virtual time, where a seed repeats a failure
-exactly. A Go program runs in one process, much faster than in real time. Any
-other Linux program runs under a supervisor, one thread at a time.
+		Short: "Search in virtual time, where a seed repeats a failure",
+		Long: `Run the search of checker explore in virtual time, where a seed repeats a
+failure exactly. A Go program runs in one process, much faster than in real
+time. Any other Linux program runs under a supervisor, one thread at a time.
 
---system names your system file or a built-in system. Capsize builds that
-program, and runs it unchanged as the nodes of many different tests. The search
-ends at its first failure or after --budget, and writes its page to
-<runs>/explore/<time>/index.html. Options that you set stay fixed, and each test
-chooses the others. See docs/virtual-time.md.
+--system names your system file or a built-in system, which runs unchanged. If
+you set --seeds without --budget, the search has no time limit. Its page is
+<runs>/explore/<time>/index.html. See docs/virtual-time.md.
 
 Without --system, the command simulates Capsize's own reference node, once for
-each of --seeds seeds. See docs/simulate.md.
+each of --seeds seeds, and takes neither --budget nor --parallel. See
+docs/simulate.md.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are decided like any search, which docs/explore.md describes.`,
@@ -88,15 +87,15 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1,
 		"number of tests, from --seed on; with --system, only --budget limits them unless you set this flag")
 	cmd.Flags().StringVar(&flags.rule, "rule", "", "reference node: run only the script of this rule with each seed")
-	cmd.Flags().BoolVar(&flags.collect, "collect", false, "simulate all seeds, also after one that is invalid")
 	addJSONFlag(cmd, "print the findings as JSON")
-	cmd.Flags().StringVar(&flags.workers.shard, "shard", "",
-		"simulate only a part of the seeds, such as 3/10 for every tenth from the third on")
 	addPlanFlags(cmd)
 	addQuietFlag(cmd)
 	hideFlags(cmd, plankey.Lacking(plankey.InProgram|plankey.InReference)...)
 	flags.addForProgram(cmd)
-	addWorkerFlags(cmd, &flags.workers)
+	shared := sharedFlags{
+		budget: &flags.budget, parallel: &flags.parallel, collect: &flags.collect, workers: &flags.workers,
+	}
+	shared.addTo(cmd, time.Minute)
 	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
 		_ = cmd.Flags().Lookup(key).Value.Set(value) // it is valid
 	}

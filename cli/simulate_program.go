@@ -23,11 +23,8 @@ import (
 // addForProgram adds the flags that only the simulation of a program has.
 func (f *simulateFlags) addForProgram(cmd *cobra.Command) {
 	all := cmd.Flags()
-	all.DurationVar(&f.budget, "budget", time.Minute,
-		"with --system: real time for the tests; no limit if only --seeds is set")
 	all.DurationVar(&f.shrink, "shrink", 30*time.Second,
 		"with --system: extra real time for shrinking a failure; 0 for none")
-	all.IntVar(&f.parallel, "parallel", 0, "with --system: number of concurrent tests; 0 for one for each processor")
 	all.StringVar(&f.base, "base", "",
 		"with --system: Git commit since which lines count as changed (default: the merge base with the main branch)")
 	all.BoolVar(&f.debug, "debug", false,

@@ -49,7 +49,7 @@ type workerOptions struct {
 	pod *jobs.Worker // in which this command runs; nil outside of a Job
 }
 
-// addWorkerFlags adds the flags of the options, except for --shard, whose help differs between commands.
+// addWorkerFlags adds the flags that divide a command among the pods of a Job.
 func addWorkerFlags(cmd *cobra.Command, o *workerOptions) {
 	f := cmd.Flags()
 	f.IntVar(&o.count, "workers", 0, "divide the work among this many pods of a Kubernetes Job")

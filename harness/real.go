@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -21,7 +22,10 @@ import (
 // realTime is the [runner] of real processes.
 type realTime struct{}
 
-func (realTime) validate(p *resolvedPlan) error { return oneOf("cluster", p.Cluster, clusterKinds) }
+func (realTime) validate(p *resolvedPlan) error {
+	// A plan in virtual time does not come here, but the error must list that value too.
+	return oneOf("cluster", p.Cluster, append(Clusters(), virtual.Cluster))
+}
 
 func (realTime) command(path string) string { return rundir.PlanCommand(path, false) }
 
