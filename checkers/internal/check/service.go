@@ -16,7 +16,7 @@ type AvailabilityEvidence struct {
 	Share float64 `json:"share"`
 	// WriteShare is that share if only writes count, because some systems answer reads without a leader. In a workload
 	// without writes it equals Share.
-	WriteShare float64 `json:"writeShare"`
+	WriteShare float64 `json:"writeShare,omitempty"`
 	// Nodes has that share for the operations on each node.
 	Nodes      map[string]float64 `json:"nodes"`
 	Outages    []Outage           `json:"outages,omitempty"`

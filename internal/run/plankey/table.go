@@ -31,7 +31,7 @@ var (
 
 	Cluster = add("cluster", ClusterGroup, onlyReal,
 		"where the nodes run: local (processes), netns (network namespaces), docker, ssh, kubernetes or virtual (in "+
-			"virtual time; the reference node needs checker simulate instead)")
+			"virtual time; not for conform, nor for the reference node, which has checker simulate)")
 	Nodes = add("nodes", ClusterGroup, everywhere|AlwaysSaved|Searched,
 		"number of nodes; with ssh the number of hosts")
 	BasePort = add("base-port", ClusterGroup, onlyReal,
