@@ -37,7 +37,11 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached or a test hangs,
 			if len(args) > 1 {
 				return harness.InvalidValue("DIRECTORY", strings.Join(args, " "), "one directory, and -- before flags of go test")
 			}
-			return testLab(cmd, cmp.Or(strings.Join(args, ""), "."), flags, status)
+			err := testLab(cmd, cmp.Or(strings.Join(args, ""), "."), flags, status)
+			if errors.As(err, new(lab.SourceError)) {
+				return &harness.UsageError{Reason: err.Error()}
+			}
+			return err
 		},
 	}
 }
@@ -49,9 +53,6 @@ func testLab(cmd *cobra.Command, tree string, flags []string, status *harness.St
 			"a tree of the course with src/raft1 or src/raft, or a Go package with the function Make")
 	}
 	prepared, err := lab.Prepare(cmd.Context(), dir, flags, cmd.OutOrStdout())
-	if errors.As(err, new(*lab.BuildError)) {
-		return &harness.UsageError{Reason: err.Error()}
-	}
 	if err != nil {
 		return err
 	}

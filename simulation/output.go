@@ -33,6 +33,9 @@ var causes = []*regexp.Regexp{
 	regexp.MustCompile(`panic: .*\n(.*\n){1,3}goroutine \d+ `),
 }
 
+// startOfTest matches the lines that package testing prints in a simulator.
+var startOfTest = regexp.MustCompile(`(?m)^=== RUN .*\n`)
+
 // causeFirst returns why a process has ended, and then the last lines before that.
 func causeFirst(output string) string {
 	cause := ""
@@ -44,7 +47,7 @@ func causeFirst(output string) string {
 			break
 		}
 	}
-	output = strings.TrimSpace(output)
+	output = strings.TrimSpace(startOfTest.ReplaceAllString(output, ""))
 	if output == "" {
 		return cause
 	}

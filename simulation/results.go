@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -44,6 +45,9 @@ func (s *searching) failureOf(plan *Plan, m message) *subtests.Failure {
 	case m.Checker == ended:
 		f.Status = rundir.StatusInvalid
 		f.Title = "A node has ended the process: " + m.Why
+		if first, _, _ := strings.Cut(m.Excerpt, "\n"); causes[0].MatchString(first) {
+			f.Title = "A node has crashed: " + first
+		}
 	case m.Hangs:
 		f.Status = rundir.StatusUnknown
 		f.Title = "The test hangs: " + m.Why

@@ -38,6 +38,9 @@ type ruleResults struct {
 // testRules runs the script of each rule in a subtest.
 func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	t.Helper()
+	if os.Getenv(seedVariable) == "" {
+		plan.publish(t, subtests.Result{}) // The checklist gets a verdict even if -run selects no rule.
+	}
 	if !checkSetup(t, *plan, start) {
 		return
 	}

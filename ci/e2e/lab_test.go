@@ -43,6 +43,8 @@ func TestAnUnchangedTreeOfTheCourseGetsItsChecklist(t *testing.T) {
 		` *rerun .* lab \S+/src/raft -- -run '[^\n]*vote-survives-restart\$'\n`,
 		"src/raft", "--", "-run", "Rules/vote-survives-(restart|power-loss)")
 
+	lab(2, "UNKNOWN  No rule was tested", "src/raft", "--", "-run", "Rules/no-such-rule")
+
 	write(t, source, read(t, source)+"var broken int = \"\"\n")
 	lab(64, `does not build:.*src/raft/raft.go:\d+`, "src/raft")
 	lab(64, "a tree of the course", "src/labrpc")

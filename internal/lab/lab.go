@@ -45,10 +45,14 @@ type Lab struct {
 	hooks *overlay.Overlay
 }
 
-// BuildError says that the student's code does not compile.
-type BuildError struct{ Dir, Messages string }
+// SourceError says that the student's code does not compile, or lacks something that the course has handed out.
+type SourceError string
 
-func (e *BuildError) Error() string { return e.Dir + " does not build:\n" + e.Messages }
+func (e SourceError) Error() string { return string(e) }
+
+func (l *Lab) buildError(messages string) error {
+	return SourceError(l.dir + " does not build:\n" + strings.TrimSpace(messages))
+}
 
 // Prepare writes the test of the package in dir, and compiles it, so that a wrong setup is not taken for a failed test.
 // flags are those that go test will get.
@@ -142,7 +146,7 @@ func (l *Lab) compile(ctx context.Context, flags []string, progress io.Writer) e
 	err := l.hooks.Go(ctx, overlay.Command{Dir: l.buildDir, Env: l.variables(), Args: args, Progress: progress})
 	if errors.As(err, new(*exec.ExitError)) {
 		_, messages, _ := strings.Cut(err.Error(), "\n") // The first line only says that go list has failed.
-		return &BuildError{l.dir, messages}
+		return l.buildError(messages)
 	}
 	return err
 }
@@ -154,7 +158,7 @@ func (l *Lab) goOutput(ctx context.Context, args ...string) (string, error) {
 	command.Env = append(os.Environ(), l.variables()...)
 	out, err := command.Output()
 	if failed, exited := errors.AsType[*exec.ExitError](err); exited && ctx.Err() == nil {
-		return "", &BuildError{l.dir, strings.TrimSpace(string(failed.Stderr))}
+		return "", l.buildError(string(failed.Stderr))
 	}
 	if err != nil {
 		return "", fmt.Errorf("a lab needs Go (https://go.dev/dl): %w", err)

@@ -48,6 +48,9 @@ func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*reports
 	if ctx.Err() != nil {
 		return w.conclude("it was interrupted")
 	}
+	if w.unfit != "" {
+		return nil, rundir.StatusFailed, SourceError(l.dir + " cannot be tested: " + w.unfit)
+	}
 	if err != nil && !hasFailed {
 		w.release()
 		return nil, rundir.StatusFailed, fmt.Errorf("go test: %w", err)
@@ -101,6 +104,8 @@ type watcher struct {
 
 	mu  sync.Mutex
 	sum *sum
+	// unfit says what the types of the lab lack, if a test has said so.
+	unfit string
 	// held has the lines that were not printed, because the results may say the same in fewer words.
 	held []string
 }
@@ -110,6 +115,8 @@ func (w *watcher) read(line string) {
 	defer w.mu.Unlock()
 	result, isResult := subtests.Read(line)
 	switch {
+	case result.Unfit != "":
+		w.unfit = result.Unfit
 	case isResult:
 		if failure := w.sum.add(result); failure != nil {
 			fmt.Fprintf(w.out, "found: %s\n", words.SafeLine(failure.Title, 200))

@@ -4,9 +4,11 @@ import (
 	"encoding/gob"
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/simulation"
 )
 
@@ -20,6 +22,9 @@ func Test(t *testing.T, plan simulation.Plan, makeRaft any) {
 	t.Helper()
 	c, err := courseOf(makeRaft)
 	if err != nil {
+		if subtests.Command() != "" {
+			err = errors.Join(err, subtests.Write(os.Stdout, subtests.Result{Unfit: err.Error()}))
+		}
 		t.Fatalf("lab: %v", err)
 	}
 	c.reportsLast = plan.Rules

@@ -39,6 +39,8 @@ type Result struct {
 	Verdict tally.Verdict
 	// Failure is nil if no seed has failed.
 	Failure *Failure
+	// Unfit says what the types of a lab lack, so that nothing could be tested.
+	Unfit string
 
 	Tests, Decided    int
 	Virtual           time.Duration
