@@ -58,8 +58,9 @@ func (j *nightlyJob) generate(ctx context.Context) error {
 	return err
 }
 
-// run runs one night, and keeps its checkout and its output in dir.
-func (j *nightlyJob) run(ctx context.Context, dir string) (*reports.Night, error) {
+// run runs one night, and keeps its checkout and its output in dir. It needs a seed, because the default depends
+// only on the date.
+func (j *nightlyJob) run(ctx context.Context, dir string, seed int) (*reports.Night, error) {
 	checkout := filepath.Join(dir, "raft")
 	if _, err := git(ctx, j.repository, "clone", ".", checkout); err != nil {
 		return nil, err
@@ -73,7 +74,7 @@ func (j *nightlyJob) run(ctx context.Context, dir string) (*reports.Night, error
 	}
 	j.lastCheckout = checkout
 	s := search{checker: j.checker, workingCopy: checkout, dir: dir}
-	_, output, err := s.runChecker(ctx, "output", j.arguments...)
+	_, output, err := s.runChecker(ctx, "output", append(j.arguments, fmt.Sprint("--seed=", seed))...)
 	if err != nil {
 		return nil, err
 	}

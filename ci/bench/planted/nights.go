@@ -75,7 +75,7 @@ func playNights(ctx context.Context, bugs map[string]bug, checkers []string) err
 				return err
 			}
 		}
-		record, err := job.run(ctx, filepath.Join(dir, fmt.Sprint("night", night)))
+		record, err := job.run(ctx, filepath.Join(dir, fmt.Sprint("night", night)), night)
 		if err != nil {
 			return fmt.Errorf("night %d: %w", night, err)
 		}
