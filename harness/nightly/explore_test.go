@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -204,6 +205,30 @@ func TestALateSymptomOfAnOpenBugIsNotNew(t *testing.T) {
 		b.bugs["two-leaders"] = b.bugs["crash"]
 		night, _ := b.night("1 failure: 1 still there.")
 		b.wantInReports(night, "a two-leaders")
+	})
+}
+
+func TestABugIsNotNewAgainWhenTheOtherSearchFindsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBuggy(t)
+		b.budget = 10 * time.Minute
+		b.only = "*"
+		b.night("No failure.")
+		b.only = "*-virtual"
+		b.bugs["crash"] = b.commit()
+		b.night("1 failure: 1 new.")
+		b.only = "*"
+		b.bugs["loss"] = b.commit()
+		b.out.Reset()
+		night, _ := b.night("2 failures: 1 new, 1 still there.")
+		for _, f := range slices.Concat(night.Tests[0].Failures, night.Tests[1].Failures) {
+			if f.IsFresh() != (f.Culprit == b.bugs["loss"]) {
+				t.Errorf("%q of the commit %q is %s", f.Title, f.Culprit, f.State)
+			}
+		}
+		if printed := b.out.String(); strings.Contains(printed, "new: A crash") || !strings.Contains(printed, "new: A loss") {
+			t.Errorf("only the loss is new:\n%s", printed)
+		}
 	})
 }
 

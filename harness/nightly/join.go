@@ -83,7 +83,7 @@ func (k *tracker) begin(f *reports.NightFailure) {
 // list makes a failure one of the test's, and announces it.
 func (k *tracker) list(f *reports.NightFailure) {
 	f.State = reports.FailureNew
-	if k.record.Uncompared != "" {
+	if k.record.Uncompared != "" || k.isOldElsewhere(f.Resembles) {
 		f.State = reports.FailureFirstSeen
 	}
 	k.record.Failures = append(k.record.Failures, f)

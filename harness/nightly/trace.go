@@ -104,7 +104,9 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 	case result.Outcome == bisect.Found:
 		f.Culprit = result.Commits[0].Hash
 		f.Origin = reports.Lines(result.String())
-		if f.State == reports.FailureFirstSeen {
+		if k.isOldElsewhere(func(other *reports.NightFailure) bool { return other.Culprit == f.Culprit }) {
+			f.State = reports.FailureRemains
+		} else if f.State == reports.FailureFirstSeen {
 			f.State = reports.FailureNew
 		}
 		k.say("introduced by %s", f.Origin)

@@ -188,11 +188,25 @@ func (k *tracker) symptoms(of func(*reports.NightFailure) bool) (symptoms []repo
 // isFollowedElsewhere reports whether another test of the same system has a failure like this one. One bug may fail
 // every run of a matrix, and repeating all of them would take the next night.
 func (k *tracker) isFollowedElsewhere(found *reports.NightFailure) bool {
+	isAlike := func(f *reports.NightFailure) bool { return f.IsOpen() && f.Resembles(found) }
+	return !slices.ContainsFunc(k.record.Failures, isAlike) && slices.ContainsFunc(k.failuresElsewhere(), isAlike)
+}
+
+// isOldElsewhere reports whether another test of the same system has a matching open failure from an earlier night.
+func (k *tracker) isOldElsewhere(matches func(*reports.NightFailure) bool) bool {
+	return slices.ContainsFunc(k.failuresElsewhere(), func(f *reports.NightFailure) bool {
+		return f.IsOpen() && !f.IsFresh() && matches(f)
+	})
+}
+
+// failuresElsewhere returns the failures that the other tests of the same system have published.
+func (k *tracker) failuresElsewhere() (failures []*reports.NightFailure) {
 	k.job.mu.Lock()
 	defer k.job.mu.Unlock()
-	isAlike := func(f *reports.NightFailure) bool { return f.IsOpen() && f.Resembles(found) }
-	return !slices.ContainsFunc(k.record.Failures, isAlike) &&
-		slices.ContainsFunc(k.job.record.Tests, func(t reports.NightTest) bool {
-			return t.System == k.test.System && !t.Quarantined() && slices.ContainsFunc(t.Failures, isAlike)
-		})
+	for i, t := range k.job.record.Tests {
+		if i != k.index && t.System == k.test.System && !t.Quarantined() {
+			failures = append(failures, t.Failures...)
+		}
+	}
+	return failures
 }

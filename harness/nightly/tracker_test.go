@@ -50,6 +50,8 @@ type buggy struct {
 	out                   strings.Builder
 	// keptNights replaces the default of the matrix, unless it is 0.
 	keptNights int
+	// only replaces the name of the search with real processes as the pattern of the tests, unless it is empty.
+	only string
 
 	orders     []searchOrder
 	bisections []bisect.Options
@@ -189,8 +191,8 @@ func (b *buggy) night(headline string) (night *reports.Night, dir string) {
 	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	matrix.Keep.Nights = cmp.Or(b.keptNights, matrix.Keep.Nights)
 	night, dir, err := Run(b.t.Context(), Options{
-		Matrix: matrix, Only: []string{"store-explore"}, Runs: b.runs, Out: &b.out, Checker: "checker", Run: b.run,
-		runSearch: b.search, runBisection: b.bisect,
+		Matrix: matrix, Only: []string{cmp.Or(b.only, "store-explore")}, Runs: b.runs, Out: &b.out, Checker: "checker",
+		Run: b.run, runSearch: b.search, runBisection: b.bisect,
 	})
 	b.must(err)
 	status := harness.StatusInvalid
