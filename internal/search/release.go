@@ -195,10 +195,11 @@ func (r *releaseComparison) buildRelease(ctx context.Context) (release string, e
 	return "", err
 }
 
-// compareOnce takes one step of a comparison. It repeats the next excused test with the release, if one is left. If
-// the release fails it too, the step ends there. Otherwise a variant runs with both programs.
+// compareOnce takes one step of a comparison. It repeats the next excused test with the release, or runs a variant with
+// both programs. Each test that the release has passed is followed by a variant, but in a step of its own, so that a
+// comparison with real processes does not exceed its time by two long tests.
 func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison, release string) error {
-	if len(c.untried) > 0 {
+	if len(c.untried) > 0 && c.Variants() >= len(c.passedByRelease) {
 		next := c.untried[0]
 		c.untried = c.untried[1:]
 		answers, err := r.failsWith(ctx, next, c.entry, release)
@@ -209,12 +210,13 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 		c.Repeated++
 		if answers[0] == recurrence.Fails {
 			c.Shared++
-			return nil
+		} else {
+			c.passedByRelease = append(c.passedByRelease, next)
 		}
-		c.passedByRelease = append(c.passedByRelease, next)
+		return nil
 	}
-	// The tests that the release has passed are varied in turn. There is at least one: either it was just added, or
-	// none was left to repeat, in which case [entryComparison.needsMore] allows a step only if there is one.
+	// The tests that the release has passed are varied in turn. There is at least one: either it waits for its variant,
+	// or none is left to repeat, in which case [entryComparison.needsMore] allows a step only if there is one.
 	variant := r.variantOf(c.passedByRelease[c.Variants()%len(c.passedByRelease)])
 	answers, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
 	if err != nil || ctx.Err() != nil {
