@@ -30,14 +30,15 @@ func (o Outcome) mark() string {
 
 // Word returns the outcome for lists.
 func (t *NightTest) Word() string {
-	text := string(t.Outcome)
-	if t.Outcome == NotRun {
-		text = "not run"
+	switch {
+	case t.Outcome == NotRun && t.Activity != "":
+		return "not finished"
+	case t.Outcome == NotRun:
+		return "not run"
+	case t.Quarantined():
+		return string(t.Outcome) + ", quarantined"
 	}
-	if t.Quarantined() && t.Outcome != NotRun {
-		text += ", quarantined"
-	}
-	return text
+	return string(t.Outcome)
 }
 
 // what describes the outcome of a test in a sentence.
