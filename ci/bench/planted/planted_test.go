@@ -14,7 +14,7 @@ import (
 
 func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
 	testenv.Nightly(t)
-	files := []string{"development.yaml", "set-aside.yaml", "rare.yaml", "public.yaml", "public-set-aside.yaml"}
+	files := []string{"development.yaml", "set-aside.yaml", "rare.yaml", "public.yaml", "public-set-aside.yaml", "nights.yaml"}
 	for _, file := range files {
 		bugs, err := readBugs(file)
 		if err != nil || len(bugs) == 0 {
