@@ -57,7 +57,7 @@ var programs = sync.OnceValues(func() (string, error) {
 // linkWithCgo links a static checker from the packages that go test has compiled with cgo, which saves a second
 // compilation. It is only for the quick steps of ci/test, and fails without a static C library.
 func linkWithCgo(dir string) bool {
-	if os.Getenv("CAPSIZE_TEST_LINK_WITH_CGO") != "1" {
+	if os.Getenv("_CAPSIZE_TEST_LINK_WITH_CGO") != "1" {
 		return false
 	}
 	build := exec.Command("go", "build", "-ldflags=-s -linkmode=external -extldflags=-static", "-o", dir, "./cmd/checker")
