@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -32,8 +33,44 @@ var (
 	errCompressed = errors.New("the file is compressed: decompress it first")
 )
 
-// Read is like [os.ReadFile], but refuses what [ReadAll] refuses.
+// Read is like [os.ReadFile], but refuses what [ReadAll] refuses. A pipe can be read only once, so Read remembers its
+// text, and returns that to all later calls.
 func Read(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil || info.Mode().IsRegular() || info.IsDir() {
+		return readFile(path)
+	}
+	text, err := readerOfPipe(path, info)()
+	return bytes.Clone(text), err
+}
+
+// pipe is a file that cannot be read twice, with a function that reads it at its first call.
+type pipe struct {
+	info fs.FileInfo
+	read func() ([]byte, error)
+}
+
+// pipes has every pipe that the process has read. Only a command line names pipes, so there are few of them.
+var pipes struct {
+	sync.Mutex
+	all []pipe
+}
+
+// readerOfPipe returns the same function for all names of a pipe.
+func readerOfPipe(path string, info fs.FileInfo) func() ([]byte, error) {
+	pipes.Lock()
+	defer pipes.Unlock()
+	for _, known := range pipes.all {
+		if os.SameFile(known.info, info) {
+			return known.read
+		}
+	}
+	read := sync.OnceValues(func() ([]byte, error) { return readFile(path) })
+	pipes.all = append(pipes.all, pipe{info: info, read: read})
+	return read
+}
+
+func readFile(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err

@@ -104,3 +104,22 @@ func FuzzExpand(f *testing.F) {
 		}
 	})
 }
+
+func TestAPipeHasTheSameTextAtEachRead(t *testing.T) {
+	for _, text := range []string{"first: 1\n", "second: 2\n"} {
+		r, w, err := os.Pipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = r.Close() })
+		_, err = w.WriteString(text)
+		if err := errors.Join(err, w.Close()); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			if got, err := Read(fmt.Sprint("/dev/fd/", r.Fd())); err != nil || string(got) != text {
+				t.Errorf("got %q, %v, want %q", got, err, text)
+			}
+		}
+	}
+}
