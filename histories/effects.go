@@ -51,6 +51,11 @@ const (
 // FaultEffects are the effects of all registered faults, by name.
 type FaultEffects map[string]FaultEffect
 
+// StallsDisk reports whether a fault, which may be nil, has just begun to block the operations of a disk.
+func (e FaultEffects) StallsDisk(f *Fault) bool {
+	return f != nil && f.Phase == TookEffect && e[f.Name].DisturbsDisk && f.Params["kind"] == "stall"
+}
+
 // Of returns the effect of a fault. A fault that is not registered, such as one of another program, has every
 // effect that excuses a node: no system is accused because of it.
 func (e FaultEffects) Of(fault string) FaultEffect {

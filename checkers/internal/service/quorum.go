@@ -7,7 +7,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
@@ -157,7 +156,10 @@ func (q *quorums) serving() serving {
 			q.sever(&c, fault.Cut, tookEffect)
 		case !registered || effect.Links || effect.Spreads:
 			return serving{}
-		case effect.Silences && tookEffect, q.traits.Promises(traits.StalledDisk) && stallsDisk(q.effects, e):
+		case effect.Silences && tookEffect:
+			mark(c.silent, fault.Nodes)
+		case q.effects.StallsDisk(fault) && q.traits.Promises(traits.StalledDisk):
+			// Without that promise the others need not serve, because these nodes may still send heartbeats.
 			mark(c.silent, fault.Nodes)
 		default:
 			mark(c.affected, fault.Nodes)
@@ -179,14 +181,6 @@ func (q *quorums) serving() serving {
 		return serving{}
 	}
 	return serving{members: q.connected(nil, q.traits.MayLead(running), &c), asked: running}
-}
-
-// stallsDisk reports whether an event is the effect of a fault that blocks the operations of a disk. Its nodes may
-// still send heartbeats, so the others must serve without them only if the system promises that.
-func stallsDisk(effects histories.FaultEffects, e *histories.Event) bool {
-	f := e.Fault
-	return f != nil && f.Phase == histories.TookEffect && effects[f.Name].DisturbsDisk &&
-		f.Params["kind"] == faultspec.EffectStall
 }
 
 func mark(set map[string]bool, nodes []string) {

@@ -73,7 +73,8 @@ func (s *QuorumServes) check(run *check.Run, copies int, sparse bool) check.Resu
 		silence.Situation = check.SituationOf(run, silence.From, silence.To)
 	}
 	result := check.JudgeServing(evidence, len(run.Nodes))
-	if !result.Skipped() || run.Traits.Promises(traits.StalledDisk) {
+	isStall := func(e histories.Event) bool { return run.Faults.StallsDisk(e.Fault) }
+	if !result.Skipped() || run.Traits.Promises(traits.StalledDisk) || !slices.ContainsFunc(run.History, isStall) {
 		return result
 	}
 	// A stalled disk is the reason for the skip if the promise would have let a fault last long enough.

@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // minNotedOutage is the shortest outage under a stalled disk that gets a note. A shorter one may be an election.
@@ -21,11 +21,11 @@ func (t *trial) stalledLeaderNotes() (notes []string) {
 	if t.options.Traits.Promises(traits.StalledDisk) {
 		return nil
 	}
+	effects := schedule.FaultEffects()
 	for i := range t.events {
 		began := &t.events[i]
 		f := began.Fault
-		isStall := f != nil && f.Phase == histories.TookEffect && f.Params["kind"] == faultspec.EffectStall
-		if !isStall || !slices.Contains(f.Nodes, f.Leader) {
+		if !effects.StallsDisk(f) || !slices.Contains(f.Nodes, f.Leader) {
 			continue
 		}
 		if outage := t.outageDuring(f.ID, i); outage >= minNotedOutage {

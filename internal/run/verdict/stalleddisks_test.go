@@ -25,7 +25,8 @@ func TestAnOutageUnderTheStalledDiskOfALeaderIsANote(t *testing.T) {
 	} {
 		event := func(at time.Duration, phase histories.Phase) histories.Event {
 			return histories.Event{Time: at, Fault: &histories.Fault{
-				ID: 1, Phase: phase, Nodes: []string{c.stalled}, Leader: "n1", Params: map[string]string{"kind": "stall"},
+				ID: 1, Name: "disk", Phase: phase, Nodes: []string{c.stalled}, Leader: "n1",
+				Params: map[string]string{"kind": "stall"},
 			}}
 		}
 		run := &trial{

@@ -60,6 +60,7 @@ var commitment = []Rule{
 		Section:   "paper 8",
 		Script:    openRequestNotDenied,
 		Timed:     true,
+		Urgent:    true,
 		Statement: "A write that may still commit is not denied",
 		Situation: "A stops without having acknowledged a write that its successor has",
 		faults:    []moves.Kind{moves.Delay, moves.Stop},

@@ -30,6 +30,7 @@ var persistence = []Rule{
 		Section:   "paper, figure 2",
 		Script:    followerSyncsFirst,
 		Repeats:   2,
+		Urgent:    true,
 		Statement: "A follower syncs before it acknowledges",
 		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},

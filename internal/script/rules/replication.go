@@ -12,6 +12,7 @@ var replication = []Rule{
 		Name:      "follower-catches-up",
 		Section:   "paper 5.3",
 		Script:    followerCatchesUp,
+		Urgent:    true,
 		Statement: "A follower gets every entry that it has missed",
 		Situation: "C lacks many committed writes",
 		// The wipe comes last, because lost data can excuse a later violation.

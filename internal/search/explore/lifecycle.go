@@ -21,20 +21,22 @@ type lifecycleKind struct {
 	fault string
 	// steps draws the steps of the test, of which there is at least one.
 	steps func(lifecycle) []schedule.Step
+	// outlastsServeWithin is true if the test can fail only by an outage that is longer than System.ServeWithin.
+	outlastsServeWithin bool
 }
 
 // lifecycleKinds has the kinds in the order of their turns. Each promise has one kind before any has a second, so that
 // a short search tests all promises. Another order would give a turn another test.
 var lifecycleKinds = []lifecycleKind{
-	{traits.EarlyPartition, "partition", lifecycle.earlyPartition},
-	{traits.EmptyNode, "amnesia", lifecycle.emptyNode},
-	{traits.UnresolvedNames, faultspec.DNS, lifecycle.startWithoutNames},
-	{traits.EarlyCrash, "kill-at", lifecycle.crashAtFirstWrites},
-	{traits.LateNode, faultspec.LateStart, lifecycle.lateNodes},
-	{traits.StalledDisk, "disk", lifecycle.stalledLeader},
-	{traits.EmptyNode, "amnesia", lifecycle.isolatedEmptyNode},
-	{traits.UnresolvedNames, faultspec.DNS, lifecycle.restartWithoutNames},
-	{traits.EarlyCrash, "kill", lifecycle.earlyKill},
+	{promise: traits.EarlyPartition, fault: "partition", steps: lifecycle.earlyPartition},
+	{promise: traits.EmptyNode, fault: "amnesia", steps: lifecycle.emptyNode},
+	{promise: traits.UnresolvedNames, fault: faultspec.DNS, steps: lifecycle.startWithoutNames},
+	{promise: traits.EarlyCrash, fault: "kill-at", steps: lifecycle.crashAtFirstWrites},
+	{promise: traits.LateNode, fault: faultspec.LateStart, steps: lifecycle.lateNodes},
+	{promise: traits.StalledDisk, fault: "disk", steps: lifecycle.stalledLeader, outlastsServeWithin: true},
+	{promise: traits.EmptyNode, fault: "amnesia", steps: lifecycle.isolatedEmptyNode},
+	{promise: traits.UnresolvedNames, fault: faultspec.DNS, steps: lifecycle.restartWithoutNames},
+	{promise: traits.EarlyCrash, fault: "kill", steps: lifecycle.earlyKill},
 }
 
 // These decide how long a node stays cut off or absent. The time after which a node gives up waiting for its peers has
@@ -74,7 +76,7 @@ type lifecycle struct {
 func (s *System) promisedKinds() []lifecycleKind {
 	return lists.Filter(lifecycleKinds, func(kind lifecycleKind) bool {
 		fault := builtIn(kind.fault)
-		isJudged := kind.promise != traits.StalledDisk || s.ServeWithin > 0
+		isJudged := !kind.outlastsServeWithin || s.ServeWithin > 0
 		isPromised := isJudged && slices.Contains(s.Survives, kind.promise)
 		return isPromised && (s.Works == nil || s.Works(fault, fault.About().WithDefaults(nil)))
 	})
@@ -82,6 +84,13 @@ func (s *System) promisedKinds() []lifecycleKind {
 
 // LifecycleKinds returns the number of turns after which [System.DrawLifecycle] has drawn each kind of test.
 func (s *System) LifecycleKinds() int { return len(s.promisedKinds()) }
+
+// LifecycleOutlastsServeWithin reports whether the faults of a turn of [System.DrawLifecycle] last only a little longer
+// than ServeWithin, so that a test with a higher limit could not judge them.
+func (s *System) LifecycleOutlastsServeWithin(turn int) bool {
+	kinds := s.promisedKinds()
+	return kinds[turn%len(kinds)].outlastsServeWithin
+}
 
 // DrawLifecycle returns the faults of a test for the promises of Survives, and the time for its clients. turn counts
 // the earlier tests of this sort. [System.LifecycleKinds] must be positive, and there must be at least three nodes.

@@ -3,7 +3,6 @@
 package lifecycles
 
 import (
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -75,8 +74,8 @@ func (s *Source) lifecycleTest(turn int) (t trial.Test, fits bool) {
 		// A node that doubles the pauses between its retries may stay silent for as long again as the fault has lasted.
 		plan.RecoveryLimit += first.Duration
 	}
-	if first.Params["kind"] == faultspec.EffectStall && plan.ServeWithin == "" {
-		// The default of this limit rises with the recovery limit, and the stall would then be too short to be judged.
+	if s.subject.System.LifecycleOutlastsServeWithin(turn) && plan.ServeWithin == "" {
+		// The default of this limit rises with the recovery limit, and the fault would then be too short to be judged.
 		plan.ServeWithin = s.subject.System.ServeWithin.String()
 	}
 	t = trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}

@@ -24,23 +24,14 @@ func (s *Source) ownRules() (own []rules.Rule) {
 	return own
 }
 
-// orderlyStopRule is the only rule whose script stops a node in an orderly way. Without it, a short search would
-// have no script that runs the code with which a node shuts down.
-const orderlyStopRule = "open-request-not-denied"
-
 // listedRule is a rule with its line of the checklist.
 type listedRule struct {
 	rules.Rule
 	line *reports.Rule
 }
 
-// slowRoundRules have further rounds that take long, and that no drawn test reaches.
-var slowRoundRules = []string{"follower-catches-up", "follower-syncs-first"}
-
 // isUrgent reports whether a rule moves to the front of those that still wait when the calibration ends.
-func (r listedRule) isUrgent() bool {
-	return slices.Contains(firstRules, r.Name) || slices.Contains(slowRoundRules, r.Name) || r.Name == orderlyStopRule
-}
+func (r listedRule) isUrgent() bool { return r.Urgent || slices.Contains(firstRules, r.Name) }
 
 // playedRounds returns how many rounds the script of a rule plays, including their repeats. A count of 0 means one.
 func playedRounds(rule rules.Rule) int { return max(rule.Rounds, 1) * max(rule.Repeats, 1) }

@@ -71,7 +71,7 @@ func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
 }
 
 func TestTheRulesWithASpecialPlaceExist(t *testing.T) {
-	for _, name := range slices.Concat(firstRules, promotedRules, []string{orderlyStopRule}) {
+	for _, name := range slices.Concat(firstRules, promotedRules) {
 		if _, exists := rules.Named(name); !exists {
 			t.Errorf("no rule is named %q, want only the names of built-in rules", name)
 		}
