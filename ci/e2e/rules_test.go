@@ -24,6 +24,8 @@ type ruleMutant struct {
 	Edits [][2]string
 	// Sessions is true if the system file of the reference node is to send request IDs.
 	Sessions bool
+	// HidesRevisions is true if the system file of the tutorial's Raft is to leave out the revisions in its answers.
+	HidesRevisions bool `yaml:"hides-revisions"`
 }
 
 // tutorialRaft writes the tutorial's Raft with some edits and faster elections, and returns its system file.
@@ -54,7 +56,11 @@ func copySystemFile(t *testing.T, from, dir string) string {
 
 func (m ruleMutant) systemFile(t *testing.T) string {
 	if len(m.Edits) > 0 {
-		return tutorialRaft(t, m.Edits...)
+		file := tutorialRaft(t, m.Edits...)
+		if m.HidesRevisions {
+			editSystemFile(t, file, strings.NewReplacer(", revision: revision", "").Replace)
+		}
+		return file
 	}
 	root := absolute(t, repository)
 	loaded, err := mutants.Load(filepath.Join(root, "ci/mutants", filepath.Dir(m.Name)), []string{filepath.Base(m.Name)})
@@ -75,12 +81,16 @@ func (m ruleMutant) systemFile(t *testing.T) string {
 // addSessions lets each write and each swap in the system file of the reference node begin a session of its own.
 func addSessions(t *testing.T, file string) {
 	const headers = "    headers: {Capsize-Session: '{{.Request}}', Capsize-Sequence: '1'}\n"
+	edits := strings.NewReplacer("  put:\n", "  put:\n"+headers, "  cas:\n", "  cas:\n"+headers)
+	editSystemFile(t, file, func(text string) string { return edits.Replace(text) + "removes-duplicates: true\n" })
+}
+
+func editSystemFile(t *testing.T, file string, edit func(text string) string) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	edits := strings.NewReplacer("  put:\n", "  put:\n"+headers, "  cas:\n", "  cas:\n"+headers)
-	if err := os.WriteFile(file, []byte(edits.Replace(string(text))+"removes-duplicates: true\n"), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(edit(string(text))), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

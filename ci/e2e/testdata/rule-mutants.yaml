@@ -205,6 +205,43 @@ mutants:
                                     return status, content
                         await asyncio.sleep(2 * TICK)
                     return 504, {}
+- name: forwards-again-after-lost-leadership
+  rules: [request-applied-once]
+  edits:
+    - - 'self.follow(message["leader"])'
+      - 'self.follow(message["leader"]); self.leader_name = message["from"]'
+    - - "message = json.loads(line)\n"
+      - |
+        message = json.loads(line)
+                    if "forward" in message:
+                        answer = await self.propose(message["forward"]) if self.role == "leader" else (503, {})
+                        writer.write(json.dumps(answer).encode() + b"\n")
+                        continue
+    - - "            return 307 if self.leader else 503, {\"error\": \"not the leader\"}\n"
+      - |2
+                    for _ in range(25):
+                        if self.role == "leader":
+                            return await self.propose([method, path, body, expected])
+                        if self.leader:
+                            reader, writer = await asyncio.open_connection(*self.peers[self.leader_name].split(":"))
+                            with contextlib.closing(writer):
+                                writer.write(json.dumps({"forward": [method, path, body, expected]}).encode() + b"\n")
+                                status, content = json.loads(await reader.readline())
+                            if status not in (503, 504):
+                                return status, content
+                        await asyncio.sleep(2 * TICK)
+                    return 504, {}
+- name: slow-append-repeated-with-first-result
+  rules: [request-applied-once]
+  hides-revisions: true
+  edits:
+    - - "        return await answer\n"
+      - |2
+                await asyncio.wait([answer], timeout=5 * TICK)
+                if not answer.done():
+                    self.log.put(self.log.last() + 1, [[self.log.term, command]])
+                    self.flush()
+                return await answer
 - name: torn-line-kept
   rules: [torn-write]
   edits: [["self.file.truncate(whole)", "pass"]]
@@ -214,18 +251,22 @@ mutants:
 - {name: field/dropped-change-reported-as-done, rules: [one-change-at-a-time]}
 - {name: rules/snapshot-has-first-page, rules: [snapshot-is-complete]}
 - {name: snapshot-skipped-on-conflict, rules: [snapshot-replaces-log]}
+- {name: rules/snapshot-strands-waiting-writes, rules: [snapshot-replaces-log]}
 - {name: failed-snapshot-blocks-next, rules: [snapshot-is-sent-again]}
 - {name: stopping-node-denies-writes, rules: [failed-sync]}
 - {name: further/pre-vote-of-lower-term-unanswered, rules: [candidate-learns-term]}
 - {name: snapshot-file-not-synced, rules: [snapshot-is-durable]}
 - {name: rules/unreferenced-snapshot-blocks-start, rules: [crash-during-snapshot]}
 - {name: rules/installed-snapshot-keeps-members, rules: [snapshot-has-members]}
+- {name: rules/new-learner-ignores-snapshot, rules: [snapshot-has-members]}
+- {name: production/demoted-voter-ignores-snapshot, rules: [snapshot-has-members]}
 - {name: rules/new-member-skips-old-entries, rules: [new-member-catches-up]}
 - {name: rules/restart-forgets-removal, rules: [members-survive-restart]}
 - {name: rules/removed-node-reads-locally, rules: [removed-leader-retires]}
 - {name: rules/learner-completes-quorum, rules: [learner-does-not-count]}
 - {name: rules/transferee-wins-without-log, rules: [transfer-loses-nothing]}
 - {name: read-by-loose-lease, rules: [transfer-ends-lease]}
+- {name: rules/lease-resumes-after-transfer, rules: [transfer-ends-lease]}
 - {name: unseen/transfer-never-given-up, rules: [failed-transfer-ends]}
 - {name: rules/changes-overlap, rules: [one-change-at-a-time, new-leader-commits-first]}
 - {name: further/write-without-session-repeated, rules: [request-applied-once]}

@@ -156,7 +156,7 @@ var DelayGoroutines = Kind{
 }
 
 // removeForLearner is like [Remove], but adds no sentence to the story when it ends, because
-// [Members.MakeLearners] has already added the node again by then.
+// [Members.RejoinAsLearner] has already added the node again by then.
 var removeForLearner = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
 
 // FailedOperation returns the fault that lets a single disk operation fail. on is the kind of operation, such as

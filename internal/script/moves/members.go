@@ -58,11 +58,17 @@ func (s *Members) MakeLearners(nodes ...string) []string {
 	for _, node := range nodes[1:] {
 		s.faults.Inject(Remove, node)
 	}
-	removal := s.faults.Inject(removeForLearner, nodes[0])
-	s.faults.Inject(AddLearner, nodes[0])
+	s.RejoinAsLearner(nodes[0], func() {})
+	return nodes[:1]
+}
+
+// RejoinAsLearner removes a node, calls meanwhile, and then adds the node as a learner without data.
+func (s *Members) RejoinAsLearner(node string, meanwhile func()) {
+	removal := s.faults.Inject(removeForLearner, node)
+	meanwhile()
+	s.faults.Inject(AddLearner, node)
 	s.faults.End(removal) // Otherwise the end of the learner would remove the node again.
 	s.faults.AwaitHealed(removal)
-	return nodes[:1]
 }
 
 // MakeVoters undoes [Members.MakeLearners] for one node after the other. It ends the script if a node does not get

@@ -44,15 +44,46 @@ type offer struct {
 func (s *Updates) Prepare(leader string, batches int) {
 	s.core.require(s.core.cluster.Marks.Workload() != requests.Pairs,
 		"registers or another workload in which a second execution of a write shows")
+	s.prepare(leader, batches, s.newBatch)
+}
+
+// HasSwaps reports whether the workload has registers with a compare-and-swap.
+func (s *Updates) HasSwaps() bool { return slices.Contains(s.core.cluster.Updates, register.CAS) }
+
+// PrepareCrossedSwaps is like [Updates.Prepare] for pairs of batches, each with one compare-and-swap of the same
+// register. The first one expects the value that the second one writes, so it is refused, but a later copy of it would
+// take effect. That shows a duplicate even if every client gets the result of its first copy.
+func (s *Updates) PrepareCrossedSwaps(leader string, pairs int) {
+	var second []change
+	s.prepare(leader, 2*pairs, func() (batch []change) {
+		if second != nil {
+			batch, second = second, nil
+			return batch
+		}
+		key := s.registers.newNumber()
+		s.clients.keep(key)
+		written := s.registers.newNumber()
+		second = []change{swapOf(key, key, written)}
+		return []change{swapOf(key, written, s.registers.newNumber())}
+	})
+}
+
+// swapOf returns a compare-and-swap of a register.
+func swapOf(key, from, to int64) change {
+	return change{key: key, op: workloads.Op{F: register.CAS, Key: keyName(key), Value: histories.Ints(from, to)}}
+}
+
+// prepare adds the results of newBatch to the prepared batches, and writes the first values of their registers.
+func (s *Updates) prepare(leader string, batches int, newBatch func() []change) {
 	var registers []int64
 	for range batches {
-		batch := s.newBatch()
+		batch := newBatch()
 		s.attempt.prepared = append(s.attempt.prepared, batch)
 		if s.core.cluster.Marks.InRegisters() {
 			registers = append(registers, lists.Map(batch, func(c change) int64 { return c.key })...)
 		}
 	}
-	if len(registers) > 0 {
+	if registers = slices.Compact(registers); len(registers) > 0 {
 		s.clients.completeAll(write, leader, registers)
 		s.core.tell("%s acknowledges %s", leader, describeKeys(registers))
 	}
@@ -67,11 +98,10 @@ func (s *Updates) newBatch() []change {
 	written := s.registers.newNumber()
 	s.clients.keep(written)
 	batch := []change{s.registers.overwrite(written)}
-	if slices.Contains(s.core.cluster.Updates, register.CAS) {
+	if s.HasSwaps() {
 		swapped := s.registers.newNumber()
 		s.clients.keep(swapped)
-		op := workloads.Op{F: register.CAS, Key: keyName(swapped), Value: histories.Ints(swapped, s.registers.newNumber())}
-		batch = append(batch, change{key: swapped, op: op})
+		batch = append(batch, swapOf(swapped, swapped, s.registers.newNumber()))
 	}
 	return batch
 }

@@ -1,6 +1,9 @@
 package rules
 
-import "github.com/capsize-raft/capsize/internal/script/moves"
+import (
+	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/script/stages"
+)
 
 // leases has the rules for a leader that answers reads under a lease, without asking its followers (dissertation
 // 6.4.1). Such a lease is sound only if no other leader can be elected while it lasts. Each script lets one be elected
@@ -49,6 +52,10 @@ var leases = []Rule{
 		Statement: "A transfer of the leadership ends a read lease",
 		Situation: "A asks B to campaign, and does not hear that B has won and committed a write",
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
+		Sequels: []Sequel{
+			{Option: stages.Option{Name: "muted-successor", Fault: moves.Partition}, script: transferToMutedNode},
+			{Option: stages.Option{Name: "paused-successor", Fault: moves.Pause}, script: transferToPausedNode},
+		},
 	},
 }
 
@@ -164,8 +171,6 @@ func transferEndsLease(s *moves.Player) {
 	const (
 		// requestLife is how long the request for the transfer stays open.
 		requestLife = 2
-		// deafLimit is how long B may take to campaign while A hears nothing, and so cannot renew its lease.
-		deafLimit = 0.25
 		// abortWait lets A give up the transfer, which it should do after one election timeout.
 		abortWait = 1.25
 	)
@@ -173,19 +178,16 @@ func transferEndsLease(s *moves.Player) {
 	s.Nodes.NeedRoles()
 	a, b, c := beginWithThree(s)
 	term := s.Nodes.Term(b)
-	awaitCampaign := func(limit float64) bool {
-		return s.Watch(limit, func() bool { return s.Nodes.Term(b) > term || s.Nodes.Leads(b) })
-	}
 	s.Clients.Ask(a)
 	switch s.Round {
 	case 0:
 		s.Links.Deafen(a)
 		s.Leaders.Transfer(b, requestLife)
-		awaitCampaign(deafLimit)
+		awaitSuccessor(s, b, term, deafLimit)
 	case 1:
 		s.Links.DelayTo(a, s.Delays(1))
 		s.Leaders.Transfer(b, requestLife)
-		hasCampaigned := awaitCampaign(requestLife)
+		hasCampaigned := awaitSuccessor(s, b, term, requestLife)
 		s.Confirm(s.Nodes.WithTerms(moves.Saw(hasCampaigned, "%s campaigned at the request for a transfer", b)))
 	default:
 		s.Links.Connect(a, c)
@@ -193,8 +195,64 @@ func transferEndsLease(s *moves.Player) {
 		s.Wait(abortWait)
 		s.Clients.Ask(a)
 		s.Links.Deafen(a)
-		awaitCampaign(deafLimit)
+		awaitSuccessor(s, b, term, deafLimit)
 	}
+	s.Links.Connect(b, c)
+	readAtOldLeader(s, a, b, c)
+}
+
+// deafLimit is how long B may take to campaign while A hears nothing, and so cannot renew its lease, in elections.
+const deafLimit = 0.25
+
+// awaitSuccessor reports whether a node has left a term within the time of some elections.
+func awaitSuccessor(s *moves.Player, node string, term uint64, limit float64) bool {
+	return s.Watch(limit, func() bool { return s.Nodes.Term(node) > term || s.Nodes.Leads(node) })
+}
+
+// These are the times of the rounds in which A gives up its transfer, in elections. A must not return to its lease
+// then, because it cannot recall its request to campaign. In the third round of [transferEndsLease], B often times out
+// first and then ignores that request, so these rounds do not depend on the timeout of B.
+const (
+	// briefTransfer is how long the transfer is requested. A later repetition would begin a new one.
+	briefTransfer = 0.3
+	// giveUpWait lets A give up the transfer, which it should do after one election timeout.
+	giveUpWait = 2
+)
+
+// transferToMutedNode lets B campaign at once, and delivers its request for C's vote when A has given up.
+func transferToMutedNode(s *moves.Player) {
+	s.Nodes.NeedRoles()
+	a, b, c := beginWithThree(s)
+	s.Links.Hold(b, a)
+	s.Links.Hold(b, c)
+	s.Leaders.Transfer(b, briefTransfer)
+	s.Wait(giveUpWait)
+	s.Clients.Ask(a)
+	s.Links.Connect(b, c)
+	readAtOldLeader(s, a, b, c)
+}
+
+// transferToPausedNode lets B read its request to campaign when A has given up. The request waits in the link until B
+// is paused, because a request for a transfer may need the statuses of all nodes.
+func transferToPausedNode(s *moves.Player) {
+	// messageWait lets A send a message to B, in elections.
+	const messageWait = 0.15
+
+	s.Nodes.NeedRoles()
+	a, b, c := beginWithThree(s)
+	term := s.Nodes.Term(b)
+	s.Links.Hold(a, b)
+	// A heartbeat precedes the request, and makes B a follower again if it asks for pre-votes after its pause.
+	s.Wait(messageWait)
+	s.Leaders.Transfer(b, briefTransfer)
+	s.Wait(messageWait)
+	pause := s.Faults.Inject(moves.Pause, b)
+	s.Links.Release(a, b)
+	s.Wait(giveUpWait)
+	s.Clients.Ask(a)
+	s.Links.Deafen(a)
+	s.Faults.End(pause)
+	awaitSuccessor(s, b, term, deafLimit)
 	s.Links.Connect(b, c)
 	readAtOldLeader(s, a, b, c)
 }

@@ -20,6 +20,7 @@ var requests = []Rule{
 		Sequels: []Sequel{
 			{Option: stages.Option{Name: "lost-leadership", Fault: moves.Delay}, script: forwardToDeposedLeader, rounds: 4},
 			{Option: stages.Option{Name: "slow-commit", Fault: moves.Delay}, script: commitSlowly},
+			{Option: stages.Option{Name: "slow-swaps", Fault: moves.Delay}, script: commitSwapsSlowly},
 		},
 	},
 	{
@@ -178,31 +179,57 @@ func confirmNoForwarding(s *moves.Player) {
 	s.Confirm(moves.Seen("followers refuse writes, so they forward none"))
 }
 
-// commitDelayRamp has the delays of the acknowledgements in [commitSlowly], in elections. They rise in steps, because a
-// leader that hears nothing for an election steps down, whereas one that hears everything late may stay.
+// commitDelayRamp has the delays of the acknowledgements to A, in elections. They rise in steps, because a leader that
+// hears nothing for an election steps down, whereas one that hears everything late may stay.
 var commitDelayRamp = []float64{0.15, 0.3, 0.6, 1.2, 1.8}
 
 // commitSlowly delays the acknowledgements to A, which must not take a slow update for a lost one and append it again.
 func commitSlowly(s *moves.Player) {
-	// batchesPerDelay are spread over one delay, because an update waits longest if it has just missed an append.
-	const batchesPerDelay = 2
+	a, b, c := beginWithThree(s)
+	s.Updates.Prepare(a, offersPerDelay*len(commitDelayRamp))
+	offerUnderDelays(s, a, func() { s.Updates.Offer(a) })
+	readAfterAnswers(s, a, b, c)
+}
+
+// commitSwapsSlowly is like [commitSlowly] for a leader that answers with the result of an update's first copy. A
+// register shows such a duplicate only if another update has changed it between the two copies.
+func commitSwapsSlowly(s *moves.Player) {
+	// orderWait lets the first swap of a pair reach the log before the second, in elections.
+	const orderWait = 0.03
 
 	a, b, c := beginWithThree(s)
-	s.Updates.Prepare(a, batchesPerDelay*len(commitDelayRamp))
+	if !s.Updates.HasSwaps() {
+		s.Confirm(moves.Seen("the workload has no compare-and-swap"))
+		return
+	}
+	s.Updates.PrepareCrossedSwaps(a, offersPerDelay*len(commitDelayRamp))
+	offerUnderDelays(s, a, func() {
+		s.Updates.Offer(a)
+		s.Updates.AwaitSent()
+		s.Wait(orderWait)
+		s.Updates.Offer(a)
+	})
+	readAfterAnswers(s, a, b, c)
+}
+
+// offersPerDelay are spread over one delay, because an update waits longest if it has just missed an append.
+const offersPerDelay = 2
+
+// offerUnderDelays calls offer several times under each delay of the acknowledgements to the leader a.
+func offerUnderDelays(s *moves.Player, a string, offer func()) {
 	delay := new(moves.Fault)
 	for step, elections := range commitDelayRamp {
 		s.Faults.End(delay)
 		delay = s.Links.DelayTo(a, elections)
-		for range batchesPerDelay {
-			s.Updates.Offer(a)
-			s.Wait(elections / batchesPerDelay)
+		for range offersPerDelay {
+			offer()
+			s.Wait(elections / offersPerDelay)
 		}
 		s.Updates.AwaitAnswers(2 * elections)
 		if step == 0 {
 			s.Confirm(moves.Seen("%s got updates while its acknowledgements were delayed", a))
 		}
 	}
-	readAfterAnswers(s, a, b, c)
 }
 
 // readAfterAnswers heals the cluster, lets the nodes deal with the open updates, and reads their keys.

@@ -79,6 +79,11 @@ var snapshots = []Rule{
 		Statement: "A snapshot brings the current members",
 		Situation: "C misses two new voters, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill, moves.Promote},
+		Sequels: []Sequel{
+			{Option: stages.Option{Name: "new-learner", Fault: moves.AddLearner}, script: sendSnapshotToNewLearner},
+			{Option: stages.Option{Name: "returning-learner", Fault: moves.Promote}, script: sendSnapshotToReturningLearner},
+			{Option: stages.Option{Name: "missed-demotion", Fault: moves.Demote}, script: sendDemotionInSnapshot},
+		},
 	},
 }
 
