@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"time"
 )
 
 // Cluster is a set of machines that belong to one run. It is safe for concurrent use.
@@ -183,6 +184,8 @@ type LogRule struct {
 type Stop struct {
 	Signal string   `json:"signal,omitempty"` // another signal: INT, QUIT, HUP, USR1 or USR2
 	Argv   []string `json:"argv,omitempty"`   // a command on the host instead of a signal, run in the process's directory
+	// Within is the time in which the process promises to exit unless a fault is active. 0 means no promise.
+	Within time.Duration `json:"within,omitempty"`
 }
 
 // File is a local file to copy to every host before a process starts.

@@ -48,8 +48,10 @@ var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
 		Vary: varyReference, StableLeader: hasOwnProgram, maxValueSize: kv.MaxValueBytes, isReference: true,
-		Groups:   func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
-		survives: []string{traits.LateNode, traits.EarlyPartition, traits.EarlyCrash, traits.UnresolvedNames},
+		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
+		survives: []string{
+			traits.LateNode, traits.EarlyPartition, traits.EarlyCrash, traits.UnresolvedNames, traits.InterruptedChange,
+		},
 	},
 
 	// Databases.
@@ -222,7 +224,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
-		Simulated: simulated, survives: []string{traits.LateNode, traits.EarlyPartition},
+		Simulated: simulated, survives: []string{traits.LateNode, traits.EarlyPartition, traits.InterruptedChange},
 		Source: func(ctx context.Context, version string) (systems.Source, error) {
 			root, err := SourceRoot()
 			if err != nil {

@@ -153,6 +153,7 @@ func (f *Fault) appendJSON(b []byte) []byte {
 	if f.NoEffect {
 		b = append(b, `,"noEffect":true`...)
 	}
+	b = appendText(b, `,"hung":`, f.Hung)
 	if f.Stalled {
 		b = append(b, `,"stalled":true`...)
 	}

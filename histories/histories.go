@@ -236,6 +236,9 @@ type Fault struct {
 	Late bool `json:"late,omitempty"`
 	// NoEffect, on Missed, reports that the fault was active, but made no difference to the process.
 	NoEffect bool `json:"noEffect,omitempty"`
+	// Hung, on Missed, is a node that was asked to stop, and still ran after the time Took. It was then asked for its
+	// stacks, and killed.
+	Hung string `json:"hung,omitempty"`
 	// Stalled, on Stuck, reports that only the system's part of healing is missing: a restarted node does
 	// not serve, or the cluster does not change its members.
 	Stalled bool `json:"stalled,omitempty"`

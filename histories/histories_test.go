@@ -54,7 +54,7 @@ func drawEvent(t *rapid.T) Event {
 			Params: rapid.MapOf(text, text).Draw(t, "params"), Leader: text.Draw(t, "leader"), Side: text.Draw(t, "side"), Beyond: text.Draw(t, "beyond"),
 			Stalled: rapid.Bool().Draw(t, "stalled"), Pending: rapid.SliceOf(text).Draw(t, "pending"),
 			MayEnd: rapid.Bool().Draw(t, "may end"), Drawn: text.Draw(t, "drawn"), Beside: rapid.SliceOf(text).Draw(t, "beside"), Late: rapid.Bool().Draw(t, "late"),
-			NoEffect: rapid.Bool().Draw(t, "no effect"),
+			NoEffect: rapid.Bool().Draw(t, "no effect"), Hung: text.Draw(t, "hung"),
 		}
 	}
 	if rapid.Bool().Draw(t, "has status") {

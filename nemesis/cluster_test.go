@@ -144,6 +144,9 @@ func serveNode(address string) {
 	if strings.Contains(os.Getenv(nodeFlags), "deaf to SIGTERM") {
 		signal.Ignore(syscall.SIGTERM)
 	}
+	if strings.Contains(os.Getenv(nodeFlags), "hangs at SIGTERM") {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
+	}
 	began := time.Now()
 	keep := newKeeper(os.Getenv(keepIn), os.Getenv(nodeFlags))
 	for range 3 {

@@ -43,6 +43,9 @@ func (n *Nemesis) HealLimit() time.Duration {
 		var longest time.Duration
 		for _, planned := range steps {
 			longest = max(longest, n.healLimit(planned))
+			if planned.Fault == catalog.TermName { // The nemesis may still wait for the exit.
+				longest = max(longest, n.injectLimit(planned)+n.healLimit(planned))
+			}
 		}
 		limit += longest
 	}

@@ -3,7 +3,9 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"time"
 
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
 )
@@ -37,9 +39,18 @@ func (i *Injector) restart(ctx context.Context, p Planned) (Proof, error) {
 type term struct{ catalog.Term }
 
 func (term) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.Params.Duration("patience"))
+	ctx, cancel := context.WithTimeout(ctx, i.stopLimit(p))
 	defer cancel()
 	return i.end(ctx, p, "term")
+}
+
+// stopLimit returns how long the fault term waits for its processes to exit.
+func (i *Injector) stopLimit(p Planned) time.Duration {
+	var within time.Duration
+	for _, node := range p.Nodes {
+		within = max(within, i.specs[node].Stop.Within)
+	}
+	return p.Params.Duration("patience") + stall.ExtraPatience(within)
 }
 
 func (term) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {

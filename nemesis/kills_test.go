@@ -39,6 +39,27 @@ func TestAProcessThatIgnoresSIGTERMIsAMissedFaultAndRunsInTheEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectPhases(t, f.recorded, 1, undone...)
+	if hung := f.recorded.phase(t, 1, histories.Missed).Fault.Hung; hung != "" {
+		t.Errorf("%s counts as hung, although it never got the signal", hung)
+	}
+	if err := f.serves(t.Context(), "n1"); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAProcessThatHangsAtSIGTERMPrintsItsStacksAndRunsInTheEnd(t *testing.T) {
+	f := newFixture(t, 1, func(c *testCluster) { c.flags = []string{"hangs at SIGTERM"} })
+	n := f.nemesis(Step{Fault: "term", Target: "n1", Duration: short, Params: map[string]string{"patience": "1s"}})
+	if err := n.Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	expectPhases(t, f.recorded, 1, undone...)
+	if missed := f.recorded.phase(t, 1, histories.Missed); missed.Fault.Hung != "n1" || missed.Fault.Took == 0 {
+		t.Errorf("the fault ends with %q: %+v", missed.Error, missed.Fault)
+	}
+	if log := f.log("n1"); !strings.Contains(log, "nemesis.serveNode(") {
+		t.Errorf("the log has no stacks:\n%s", log)
+	}
 	if err := f.serves(t.Context(), "n1"); err != nil {
 		t.Error(err)
 	}

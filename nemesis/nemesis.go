@@ -207,6 +207,9 @@ func (n *Nemesis) injectLimit(planned Planned) time.Duration {
 	if planned.About().ChangesMembers() || planned.About().Upgrades() {
 		return commandLimit + n.config.ReadyLimit
 	}
+	if planned.Fault == catalog.TermName {
+		return max(commandLimit, n.injector.stopLimit(planned))
+	}
 	if planned.Fault == catalog.ReaddressName { // one node moves at a time
 		return commandLimit + control.MoveLimit*time.Duration(len(planned.Nodes))
 	}
@@ -271,7 +274,7 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 	event := n.scheduler.Event(planned, phase, err)
 	listen := n.steps[planned.ID-1].listen
 	n.mu.Unlock()
-	event.Fault.Took = proof.Took
+	event.Fault.Took = cmp.Or(proof.Took, event.Fault.Took)
 	event.Fault.Proof = proof.Lines
 	event.Fault.LosesData = proof.losesData
 	event.Fault.Storage = proof.storage

@@ -8,10 +8,12 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
-// stacksView has the stacks that a node printed after it did not recover.
+// stacksView has the stacks that a node printed after it did not recover, or did not stop.
 type stacksView struct {
 	Node, Log string
 	Stacks    []excerpt.Stack
@@ -22,12 +24,10 @@ type stacksView struct {
 // that led to it, the logs of that time, and the stacks of silent nodes.
 func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 	const stacksShown = 40
-	if e, is := s.result.Evidence.(*checkers.LivenessEvidence); is {
-		for _, node := range e.Silent {
-			if file, _ := files.file(d.Logs[node]); file != nil {
-				if stacks, more := limited(file.Stacks(), stacksShown); len(stacks) > 0 {
-					s.Stacks = append(s.Stacks, stacksView{node, files.link(d.Logs[node]), stacks, more})
-				}
+	for _, node := range stuckNodes(&s.result) {
+		if file, _ := files.file(d.Logs[node]); file != nil {
+			if stacks, more := limited(file.Stacks(), stacksShown); len(stacks) > 0 {
+				s.Stacks = append(s.Stacks, stacksView{node, files.link(d.Logs[node]), stacks, more})
 			}
 		}
 	}
@@ -60,6 +60,19 @@ func (d *pageData) illustrate(s *sectionView, files *nodeFiles) {
 		scope.crash = d.Crash
 	}
 	s.Excerpt = files.around(scope)
+}
+
+// stuckNodes returns the nodes that were asked for their stacks because of a result.
+func stuckNodes(result *checkers.Result) (nodes []string) {
+	if e, is := result.Evidence.(*checkers.LivenessEvidence); is {
+		return e.Silent
+	}
+	if result.Checker == demands.Shutdown {
+		for _, f := range result.Findings() {
+			nodes = lists.Union(nodes, f.Nodes)
+		}
+	}
+	return nodes
 }
 
 // failedEvents returns the events that evidence about nodes accuses.

@@ -11,6 +11,7 @@ data: data
 env: {GOGC: "100"} # otherwise each start allocates 64 MiB, which takes longer than the rest of a simulation
 trace: trace.jsonl
 stable-leader: true
+stop: {within: 20s}
 vary:
   snapshot-entries: [200, 2, 8, 20]
   keep-entries: [100, 1, 3, 10]

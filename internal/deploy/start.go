@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -73,6 +74,7 @@ func (d *Deployment) newPhases() *phases.Run {
 		Hooks: probe.Hooks{
 			Say: d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
 			ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces, Upgrade: d.finalUpgrade(),
+			WatchLoad:    watchLoad,
 			AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
 			AfterFinalReads: func(_ time.Duration, timedOut bool) {
 				if timedOut {
@@ -203,4 +205,15 @@ func (d *Deployment) watchServers(ctx context.Context, node string) {
 		}
 	}
 	_, _ = control.Call(ctx, d.Controller, node, request) // the loss of an agent is reported elsewhere
+}
+
+// watchLoad implements [probe.Hooks].WatchLoad.
+func watchLoad() (end func() (wasOverloaded bool)) {
+	stalls := &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}}
+	stop := stalls.Start()
+	wasOverloaded := stalls.Watch()
+	return func() bool {
+		defer stop()
+		return wasOverloaded()
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -147,6 +148,9 @@ func (c *Scheduler) Event(p schedule.Planned, phase histories.Phase, err error) 
 		return event
 	}
 	event.Fault.Late = errors.Is(err, ErrEnded)
+	if hang, hasHung := errors.AsType[*stall.Hang](err); hasHung {
+		event.Fault.Hung, event.Fault.Took = hang.Node, hang.Waited
+	}
 	unhealed := c.nemesis.Unhealed()
 	for _, other := range c.steps {
 		hasLasted := other.overAt >= c.steps[p.ID-1].triedAt || errors.Is(other.Cause, ErrEnded)

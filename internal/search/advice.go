@@ -137,7 +137,9 @@ func (c *conclusion) missingPromises() string {
 	missing := lists.Filter(traits.Survivable, func(value string) bool {
 		lacksData := traits.NeedsData(value) && !c.subject.Described.Durable
 		lacksNames := value == traits.UnresolvedNames && !hasNames
-		return !lacksData && !lacksNames && !slices.Contains(c.subject.System.Survives, value)
+		// This promise adds no fault, and a run that could use it says so itself.
+		addsFault := value != traits.InterruptedChange
+		return addsFault && !lacksData && !lacksNames && !slices.Contains(c.subject.System.Survives, value)
 	})
 	if len(missing) == 0 {
 		return ""

@@ -253,6 +253,7 @@ func (a *agent) answer(r request) error {
 	}
 	if err != nil {
 		reply.Error, reply.Gone, reply.Futile = err.Error(), errors.Is(err, errGone), isFutile(err)
+		reply.StillRuns = errors.As(err, new(stillRunsError))
 	}
 	a.reply(reply)
 	return err

@@ -36,6 +36,9 @@ type Reply struct {
 	Answer json.RawMessage `json:"answer,omitempty"`
 	Exited *Exited         `json:"exited,omitempty"`
 	Lost   *Lost           `json:"lost,omitempty"`
+
+	// StillRuns is true if the error is that the process has got the request to stop, and has not exited in time.
+	StillRuns bool `json:"stillRuns,omitempty"`
 }
 
 // Hello is the first request: the name of the node, and how the agent works.
@@ -110,7 +113,8 @@ type StartReply struct {
 type Signal struct {
 	Process string `json:"process"`
 	Signal  string `json:"signal"` // "kill", "term", "stop", "cont", "quit"
-	// Limit is how long the process may take to exit after "term"; 0 means half a minute.
+	// Limit is how long the process may take to exit after "term". The default, which is also the most, is half a
+	// minute and twice the time of [clusters.Stop].Within.
 	Limit time.Duration `json:"limit,omitempty"`
 	// Stop replaces that of the process for "term". Nil: it does not.
 	Stop *clusters.Stop `json:"stop,omitempty"`

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/nemesis/agent/internal/tree"
@@ -35,6 +36,9 @@ var errGone = errors.New("it has ended")
 
 // futileError is a failure that lies in how the node is set up, whatever other faults are active.
 type futileError struct{ error }
+
+// stillRunsError is the error for a process that has got the request to stop, and has not exited in time.
+type stillRunsError struct{ error }
 
 func isFutile(err error) bool {
 	return errors.Is(err, tree.ErrUnreachable) || errors.As(err, new(futileError))
@@ -325,14 +329,14 @@ func (s *supervisor) deliver(ctx context.Context, r Signal) (SignalReply, error)
 	case "kill":
 		return s.end(ctx, p, syscall.SIGKILL, effectLimit)
 	case "term":
-		limit := termLimit
+		p.mu.Lock()
+		if r.Stop != nil {
+			p.spec.Stop = *r.Stop
+		}
+		limit := termLimit + stall.ExtraPatience(p.spec.Stop.Within)
+		p.mu.Unlock()
 		if r.Limit > 0 {
 			limit = min(limit, r.Limit)
-		}
-		if r.Stop != nil {
-			p.mu.Lock()
-			p.spec.Stop = *r.Stop
-			p.mu.Unlock()
 		}
 		return s.end(ctx, p, syscall.SIGTERM, limit)
 	case "stop":
@@ -499,7 +503,7 @@ func (l *life) stop(
 		return futileError{fmt.Errorf("the node ignores %s: %w; let it handle the signal, or set stop in its system file",
 			request, err)}
 	}
-	return err
+	return stillRunsError{err}
 }
 
 // pause stops or resumes the process, and waits until the state of its threads shows it.

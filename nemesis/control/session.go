@@ -44,6 +44,13 @@ type futileError struct{ error }
 
 func (futileError) Is(target error) bool { return target == ErrFutile }
 
+// ErrStillRuns matches the error for a process that has got the request to stop, and has not exited in time.
+var ErrStillRuns = errors.New("the process has not exited")
+
+type stillRunsError struct{ error }
+
+func (stillRunsError) Is(target error) bool { return target == ErrStillRuns }
+
 // session is the controller's side of one agent.
 type session struct {
 	node      string
@@ -238,6 +245,8 @@ func (s *session) check(reply agent.Reply) error {
 		return fmt.Errorf("%s: %s (%w)", s.node, reply.Error, ErrEnded)
 	case reply.Futile:
 		return futileError{fmt.Errorf("%s: %s", s.node, reply.Error)}
+	case reply.StillRuns:
+		return stillRunsError{fmt.Errorf("%s: %s", s.node, reply.Error)}
 	case reply.Error != "":
 		return fmt.Errorf("%s: %s", s.node, reply.Error)
 	}

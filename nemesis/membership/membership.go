@@ -45,6 +45,11 @@ type limitedSystem interface {
 	Limits() clusters.MemberLimits
 }
 
+// watchedSystem is a [System] that examines a learner before healing promotes it.
+type watchedSystem interface {
+	BeforePromotion(ctx context.Context, learner string)
+}
+
 // Processes ends and restarts the nodes' processes. Each function is that of package processes.
 type Processes interface {
 	TakeOver(ctx context.Context, node string, step int) (string, error)

@@ -60,6 +60,11 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 	m.node(name, func(n *node) {
 		n.claims = slices.DeleteFunc(n.claims, func(c claim) bool { return c.step == r.Step })
 	})
+	state := m.stateOf(name)
+	want, _ := state.wanted()
+	if watched, is := m.system.(watchedSystem); is && state.listed == Learner && want == Voter {
+		watched.BeforePromotion(ctx, name)
+	}
 	for try := 1; ; try++ {
 		line, err := m.apply(ctx, name, r)
 		// The members may have changed since the process was started with them: etcd exits then.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/control"
 )
@@ -217,12 +218,26 @@ func (p *Processes) EndTogether(ctx context.Context, node string, step int, sign
 	defer l.Unlock() // otherwise two steps could both find that the process runs
 	by := l.downBy
 	if by == 0 || by == step {
-		return p.end(ctx, l, step, signal)
+		return p.endOrDumpStacks(ctx, l, step, signal)
 	}
 	if !removed {
 		l.alsoDown[step] = true
 	}
 	return fmt.Sprintf("%s: is down already, by step %d", node, by), nil
+}
+
+// endOrDumpStacks is like end. If the process hangs, it returns a [stall.Hang], and asks the process to write its
+// stacks to its log before healing kills it.
+func (p *Processes) endOrDumpStacks(ctx context.Context, l *Locked, step int, signal string) (string, error) {
+	began := time.Now()
+	line, err := p.end(ctx, l, step, signal)
+	if !errors.Is(err, control.ErrStillRuns) {
+		return line, err
+	}
+	hang := &stall.Hang{Node: l.node, Waited: time.Since(began), Err: err}
+	// An error means that the process has exited by now, or that its agent is lost, which the controller reports.
+	_, _ = p.config.Controller.Signal(context.WithoutCancel(ctx), l.node, p.config.Processes[l.node].Name, "quit")
+	return line, hang
 }
 
 // TakeOver ends a node's process for a step, or takes it over from the steps that have: then only this step restarts

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -79,12 +80,30 @@ func (n *Nemesis) awaitTransfer(s *step) {
 
 func (n *Nemesis) awaitExits(s *step) {
 	p := s.Planned
-	if n.cluster.Stop == nil || !slices.ContainsFunc(p.Nodes, n.cluster.Runs) {
+	limit := p.Params.Duration("patience") + stall.ExtraPatience(n.cluster.StopsWithin)
+	switch {
+	case n.cluster.Stop == nil || !slices.ContainsFunc(p.Nodes, n.cluster.Runs):
 		n.activate(s, nil)
-		return
+		if n.ending {
+			n.scheduler.Heal(n.now, &s.Step)
+		}
+	case n.now-s.Since < limit:
+		s.Next = n.now + poll
+	default:
+		n.missExits(s, limit)
 	}
-	n.await(s, p.Params.Duration("patience"),
-		fmt.Errorf("a process did not exit within %s, so it was killed", p.Params["patience"]))
+}
+
+// missExits ends a step of which some process still runs after the limit.
+func (n *Nemesis) missExits(s *step, limit time.Duration) {
+	hung := lists.Filter(s.Planned.Nodes, func(node string) bool {
+		return n.cluster.Runs(node) && n.cluster.DumpIfAsked != nil && n.cluster.DumpIfAsked(node)
+	})
+	err := fmt.Errorf("a process did not exit within %s, so it was killed", limit)
+	if len(hung) > 0 {
+		err = &stall.Hang{Node: hung[0], Waited: limit, Err: err}
+	}
+	n.miss(s, err)
 }
 
 func (n *Nemesis) awaitDiskOperations(s *step) {

@@ -64,6 +64,11 @@ type Cluster struct {
 	Runs func(node string) bool
 	// Stop asks the process of a node to exit, if it has one. Nil: it is killed instead.
 	Stop func(node string)
+	// StopsWithin is the time in which a process promises to exit after Stop. 0 means no promise.
+	StopsWithin time.Duration
+	// DumpIfAsked reports whether the running process of a node has got the request of Stop, and if so, writes the
+	// stacks of that process to its log.
+	DumpIfAsked func(node string) bool
 	// Damage changes the data files of a node, or restores them. The cluster chooses the directory and the seed.
 	Damage func(node string, request damage.Request) (damage.Reply, error)
 	// WriteSize is the largest number of bytes that a node appends between two fsyncs. Damage within them at the end of a
@@ -179,8 +184,10 @@ func (n *Nemesis) HealAll(now time.Duration) {
 }
 
 // abandon ends a step that has not taken effect. A procedure is completed instead, so that it is known what to undo.
+// So is a stop with a promised time, because a short test would otherwise end before a hang could show.
 func (n *Nemesis) abandon(s *step) {
-	if s.running == nil {
+	isPromisedStop := n.effectOf(s).asked && n.cluster.StopsWithin > 0
+	if s.running == nil && !isPromisedStop {
 		n.miss(s, fmt.Errorf("it had no effect %w", scheduler.ErrEnded))
 	}
 }

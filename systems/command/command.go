@@ -180,7 +180,7 @@ func (s *System) process(c clusters.Cluster, view *nodeView) clusters.Process {
 		process.Argv = slices.Insert(process.Argv, 0, "./"+s.spec.Name)
 	}
 	if stop := s.spec.Stop; stop != nil {
-		process.Stop.Signal = stop.Signal
+		process.Stop.Signal, process.Stop.Within = stop.Signal, stop.Within
 		process.Stop.Argv, stopErr = s.commandLine(stop.command, view, dir)
 	}
 	if err := cmp.Or(startErr, envErr, filesErr, stopErr); err != nil {

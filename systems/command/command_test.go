@@ -386,6 +386,7 @@ func TestErrorsInAFileAreReported(t *testing.T) {
 		"leader-line":                                                                                            {"data: data", "leader-line: leads"},
 		"stop.signal":                                                                                            {"data: data", "stop: {signal: KILL}"},
 		"either a signal or":                                                                                     {"data: data", "stop: {}"},
+		"stop.within: 1ms: want":                                                                                 {"data: data", "stop: {within: 1ms}"},
 		"either a command or":                                                                                    {"data: data", "status: {command: [ctl], method: GET, path: /}"},
 	} {
 		text := strings.Replace(smallest, change[0], change[1], 1)

@@ -223,8 +223,12 @@ func (s *Spec) compileRequests() (err error) {
 }
 
 func (s *Stop) compile() (err error) {
-	if (s.Signal == "") == (len(s.Command) == 0) {
+	keepsDefault := s.Signal == "" && len(s.Command) == 0 && s.Within != 0
+	if (s.Signal == "") == (len(s.Command) == 0) && !keepsDefault {
 		return errors.New("stop: want either a signal or a command")
+	}
+	if s.Within != 0 && (s.Within < 100*time.Millisecond || s.Within > 10*time.Minute) {
+		return fmt.Errorf("stop.within: %s: want 100ms to 10m, such as 10s", s.Within)
 	}
 	if s.Signal != "" && !slices.Contains([]string{"TERM", "INT", "QUIT", "HUP", "USR1", "USR2"}, s.Signal) {
 		return fmt.Errorf("stop.signal: %q: want TERM, INT, QUIT, HUP, USR1 or USR2", s.Signal)

@@ -84,7 +84,7 @@ func (s *Stop) dependsOnAnswers() bool {
 func (s *System) stopping(ctx context.Context, c clusters.Cluster, node string) (clusters.Stop, error) {
 	ctx, cancel := context.WithTimeout(ctx, beforeStopLimit)
 	defer cancel()
-	stop := clusters.Stop{Signal: s.spec.Stop.Signal}
+	stop := clusters.Stop{Signal: s.spec.Stop.Signal, Within: s.spec.Stop.Within}
 	if len(s.spec.Stop.Before) > 0 {
 		if err := s.ready(ctx, c, node); err != nil {
 			return stop, fmt.Errorf("stop: %w", err)

@@ -323,6 +323,10 @@ type Stop struct {
 	Signal  string   `yaml:"signal"`  // TERM, INT, QUIT, HUP, USR1 or USR2
 	Command []string `yaml:"command"` // runs on the node, in its directory; templates as in start
 
+	// Within promises that a node exits in this time, such as 10s, unless another fault is active. A node that hangs
+	// is then a violation, instead of a warning.
+	Within time.Duration `yaml:"within,omitempty"`
+
 	command []textTemplate
 }
 

@@ -1,4 +1,7 @@
 
+# A node spends at most three seconds on its own preparations (store.StopLimit), and then shuts its library down.
+stop: {within: 20s}
+
 # The HTTP interface that the nodes of all libraries share (store/handler.go).
 client:
   get:

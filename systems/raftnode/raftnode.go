@@ -128,7 +128,7 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 	argv = append(argv, s.options.Flags...)
 	return clusters.Process{
 		Name: "db", Argv: argv, Dir: dir, Log: path.Join(dir, "db.log"), Data: path.Join(dir, dataDir),
-		WAL: refclient.WALFiles,
+		WAL: refclient.WALFiles, Stop: clusters.Stop{Within: 20 * time.Second},
 	}
 }
 

@@ -216,6 +216,8 @@ func addRecord(e *check.FaultsEvidence, r *faultRecord) {
 	case r.skipped():
 		e.Skipped++
 	case r.givenUp: // The proof of its healing says what the members are.
+	case r.missed.Happened() && r.missed.Fault.Hung != "":
+		problem("%s did not exit when it was asked to stop (%s)", r.missed.Fault.Hung, r.missed.Error)
 	case !r.effect.Happened() && r.missed.Happened():
 		problem("%s", histories.MissedText(r.missed.Error))
 	case !r.effect.Happened():

@@ -68,6 +68,7 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	var previous string
 	var ignored *check.LogLine // Only the first one is listed, because a node may print thousands.
 	crashCount := 0
+	dump := newRequestedDump(run, node)
 	finish := func() {
 		if last != nil {
 			found.add(logged.finding(last))
@@ -82,6 +83,9 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 		plain := crashes.Plain(text)
 		report := crashes.Match(plain)
 		kind := l.wrong(text, report)
+		if dump.has(text) && kind == forbiddenKind {
+			kind = ""
+		}
 		if kind != "" && l.ignores(text) {
 			ignored = cmp.Or(ignored, &check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind})
 			kind = ""

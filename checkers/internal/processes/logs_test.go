@@ -55,6 +55,27 @@ func TestAPlanSaysWhatElseIsWrongAndWhatIsRight(t *testing.T) {
 	}
 }
 
+func TestAPatternDoesNotForbidTheStacksThatTheNemesisHasRequested(t *testing.T) {
+	const dump = "SIGQUIT: quit\n\ngoroutine 1 [select]:\nmain.logFatal(0x1)\n\t/src/fatal.go:7 +0x1d\n"
+	l := &Logs{Pattern: regexp.MustCompile(`(?i)fatal|^goroutine |SIG`)}
+	for name, c := range map[string]struct {
+		log, hung string
+		want      check.Verdict
+	}{
+		"a requested dump":       {dump, "n1", check.Valid},
+		"a dump of another node": {dump, "n2", check.Invalid},
+		"an earlier stack":       {"goroutine 9 [running]:\n" + dump, "n1", check.Invalid},
+		"a later message":        {dump + "FATAL: lost an entry", "n1", check.Invalid},
+	} {
+		run := checktest.Logged(t, c.log)
+		missed := &histories.Fault{ID: 1, Name: "term", Phase: histories.Missed, Hung: c.hung}
+		run.History = []histories.Event{{Process: histories.Nemesis, Fault: missed}}
+		if r := l.Check(context.Background(), run); r.Verdict != c.want {
+			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
+		}
+	}
+}
+
 func TestLogsThatAreNotThere(t *testing.T) {
 	if r := (&Logs{}).Check(context.Background(), &check.Run{}); r.Verdict != check.Valid || !strings.Contains(r.Summary, "not checked") {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)

@@ -1,6 +1,6 @@
 // Package stall defines the errors that say whether the system under test or the harness is to blame when a fault
-// cannot be healed. The difference matters, because a failure of the harness is no evidence against the system. Real
-// runs and simulations use the same errors.
+// cannot be injected or healed. The difference matters, because a failure of the harness is no evidence against the
+// system. Real runs and simulations use the same errors.
 package stall
 
 import "errors"

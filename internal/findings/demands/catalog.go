@@ -151,6 +151,15 @@ var catalog = []Demand{
 		Unmet:   "the learner NODE does not catch up",
 		Excuses: NeedsEveryNode | OfMembers,
 	},
+	// internal/run/checks/members
+	{
+		Key:     "joint-left",
+		Checker: Membership,
+		Class:   Liveness,
+		Met:     "NODE left its joint configuration",
+		Unmet:   "the node NODE never leaves its joint configuration",
+		Excuses: NeedsEveryNode | OfMembers,
+	},
 	// internal/run/checks/onecluster
 	{
 		Key:     "one-cluster",
@@ -224,6 +233,14 @@ var catalog = []Demand{
 		Class:   Safety,
 		Met:     "changes of the replicas lasted",
 		Unmet:   "the members have changed without a request",
+	},
+	// internal/run/checks/stops
+	{
+		Key:     "stop-ends",
+		Checker: Shutdown,
+		Class:   Liveness,
+		Unmet:   "the node NODE hangs when it is asked to stop",
+		Excuses: NeedsEveryNode,
 	},
 	// internal/run/checks/stuckkeys
 	{

@@ -57,7 +57,7 @@ const (
 // Has reports whether the scope has a property.
 func (s Scope) Has(property Scope) bool { return s&property != 0 }
 
-// These checkers are shared by the demands of several checks. A demand may also name a new one.
+// Several packages refer to these checkers. A demand may also name a new one.
 const (
 	OneCluster  = "one-cluster"
 	Writes      = "writes-after-healing"
@@ -66,6 +66,7 @@ const (
 	Limits      = "limits"
 	Preload     = "preload"
 	Emergencies = "restore-and-rebuild"
+	Shutdown    = "shutdown"
 )
 
 // All returns the demands that this build knows.

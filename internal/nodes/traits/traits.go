@@ -21,7 +21,8 @@ type Declared struct {
 	// counts majorities is checked then.
 	FlexibleQuorums bool `yaml:"flexible-quorums,omitempty"`
 	// Survives lists what the system promises to survive although Raft does not demand it: late-node, early-partition and
-	// early-crash during its first start, unresolved-names, and empty-node. A search draws only those that are listed.
+	// early-crash during its first start, unresolved-names, empty-node, stalled-disk, and interrupted-change. Capsize
+	// tests only those that are listed.
 	Survives []string `yaml:"survives,omitempty"`
 	// RemovesDuplicates is true if the server applies each request ID once, and answers a duplicate with the first result.
 	// Clients then repeat an indeterminate change whose request has that ID, which templates get as .Request.
@@ -39,10 +40,14 @@ const (
 	UnresolvedNames = "unresolved-names"
 	EmptyNode       = "empty-node"
 	StalledDisk     = "stalled-disk"
+	// InterruptedChange promises that the system leaves a joint configuration without a further request.
+	InterruptedChange = "interrupted-change"
 )
 
 // Survivable lists all valid values of [Declared].Survives.
-var Survivable = []string{LateNode, EarlyPartition, EarlyCrash, UnresolvedNames, EmptyNode, StalledDisk}
+var Survivable = []string{
+	LateNode, EarlyPartition, EarlyCrash, UnresolvedNames, EmptyNode, StalledDisk, InterruptedChange,
+}
 
 // NeedsData reports whether a value of [Declared].Survives concerns the data directory of a node.
 func NeedsData(value string) bool {

@@ -50,6 +50,8 @@ type Observer struct {
 	// OnFault, if it is set, is called with each event of the nemesis.
 	OnFault   atomic.Pointer[func(*histories.Fault)]
 	Snapshots *Snapshots
+	// Steps knows which faults are active.
+	Steps Steps
 
 	history       History
 	lastFaultTime atomic.Int64
@@ -63,6 +65,8 @@ type Observer struct {
 	last map[string]histories.Status
 	// newest holds the result of each node's last poll.
 	newest map[string]histories.Status
+	// advanced holds when each node last reported another commit index, or answered after a poll had failed.
+	advanced map[string]time.Duration
 }
 
 // New returns an observer. Faults aim at the leader of the Raft group main. If main is empty, they use the first group
@@ -71,7 +75,7 @@ func New(history History, main string) *Observer {
 	o := &Observer{
 		Leaders: schedule.Leadership{Main: main}, history: history, Snapshots: newSnapshots(history),
 		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
-		newest: make(map[string]histories.Status),
+		newest: make(map[string]histories.Status), advanced: make(map[string]time.Duration),
 	}
 	o.lastFaultTime.Store(int64(histories.Forever))
 	o.Inferred.Groups = &o.Leaders
@@ -111,6 +115,9 @@ func (o *Observer) changeOf(node string, polled histories.Status) (status histor
 	if o.changes[node] == nil {
 		o.changes[node] = new(histories.StatusChanges)
 	}
+	if before := o.newest[node]; !before.Up || before.Commit != polled.Commit {
+		o.advanced[node] = o.history.Elapsed()
+	}
 	o.newest[node] = polled
 	status, changed = o.changes[node].Of(polled)
 	last, wasUp := o.last[node]
@@ -147,6 +154,9 @@ func (o *Observer) LastFault() time.Duration { return time.Duration(o.lastFaultT
 // NoteFault takes note of an event of the nemesis without recording it. It counts the crashes, and remembers which
 // nodes have lost their data.
 func (o *Observer) NoteFault(f *histories.Fault) {
+	if f != nil {
+		o.Steps.note(f, o.history.Elapsed())
+	}
 	if notify := o.OnFault.Load(); notify != nil && f != nil {
 		(*notify)(f)
 	}
@@ -201,6 +211,13 @@ func (o *Observer) Polled(node string) histories.Status {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.newest[node]
+}
+
+// LastAdvance returns since when the polls of a node that is up have shown its present commit index.
+func (o *Observer) LastAdvance(node string) time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.advanced[node]
 }
 
 // Leader returns the node that has most recently claimed to lead the main group in the highest term, or "" if there is

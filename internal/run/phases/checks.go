@@ -56,6 +56,9 @@ func (r *Run) checks() []check {
 		step(r.changes.Run),
 		failovers.Check{Env: env, Members: r.Members}.Run,
 
+		// This does not wait for the next section, which is skipped if the unfinished change keeps a node down.
+		step(r.Members.DemandJointLeft),
+
 		// Each of these relies on the ones before it, so the first failure ends the section.
 		section(r.writes.IsDue,
 			r.withProbeFaults(latent.CheckIdle),

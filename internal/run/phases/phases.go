@@ -29,6 +29,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/recreate"
 	"github.com/capsize-raft/capsize/internal/run/checks/replicas"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
+	"github.com/capsize-raft/capsize/internal/run/checks/stops"
 	"github.com/capsize-raft/capsize/internal/run/checks/unasked"
 	"github.com/capsize-raft/capsize/internal/run/checks/writes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -137,6 +138,9 @@ func (r *Run) Test(ctx context.Context) error {
 		return err
 	}
 
+	if env := r.Env; env.Hosts != nil {
+		stops.Watch(env, env.Adapter.Process(env.Hosts, env.Nodes[0]).Stop.Within)
+	}
 	// The polls continue during the checks, which need to know the leader.
 	r.statuses.Begin()
 	stopPolling := r.startPolling(ctx)

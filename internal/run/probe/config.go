@@ -204,6 +204,8 @@ type Hooks struct {
 	AfterFinalReads func(took time.Duration, timedOut bool)
 	// AfterUnmetDemand is called when a demand was not met, before anything else changes the nodes.
 	AfterUnmetDemand func()
+	// WatchLoad begins to measure the load of a real machine. The function that it returns ends the measurement.
+	WatchLoad func() (end func() (wasOverloaded bool))
 	// Upgrade lets a node start in the new release from now on.
 	Upgrade func(node string)
 	// HasUntrackedChange reports whether a fault has changed a node's membership without telling the check of the members.

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -122,6 +125,59 @@ func (d *Demands) Eventually(
 			return false
 		}
 	}
+}
+
+// DuringWrites is like [Demands.Eventually] with the usual limit, for something that a correct system may do only when
+// further entries arrive. It keeps writing meanwhile, and is undecided if no write succeeds. symptom is a clause that
+// says what a failed check shows, without the details of one run.
+func (d *Demands) DuringWrites(
+	ctx context.Context, demand demands.Demand, node, symptom string, check func() error,
+) bool {
+	stalls := clock.StallMeter{Clock: d.env.Clock}
+	stopMeasuring := stalls.Start()
+	defer stopMeasuring()
+	wasOverloaded := stalls.Watch()
+	of := Subject{Node: node, Since: d.env.History.Elapsed()}
+
+	writes, err := d.awaitDuringWrites(ctx, check)
+	if ctx.Err() != nil {
+		return false
+	}
+	if err != nil {
+		err = fmt.Errorf("%w, although all nodes were connected, and the cluster has since accepted %d writes in %s", err,
+			writes, d.env.DemandLimit())
+	}
+	if err != nil && writes == 0 {
+		guess := grounds.ByGuess("lag-without-writes", "raise --recovery-limit")
+		err = Undecided(guess, symptom+" while no write succeeds", node)
+	}
+	if err != nil && wasOverloaded() {
+		d.env.Record(histories.Event{F: histories.Probed, Key: histories.Overloaded, Since: of.Since})
+	}
+	return d.RecordForQuorum(ctx, demand, of, err)
+}
+
+// awaitDuringWrites keeps writing until a check succeeds or the time of a demand is over. It returns the number of
+// writes that have succeeded, and the last result of the check.
+func (d *Demands) awaitDuringWrites(ctx context.Context, check func() error) (writes int64, err error) {
+	const writePause = 200 * time.Millisecond
+	e := d.env
+	var accepted atomic.Int64
+	writer := e.Requests.StartClients(ctx, 1, func(ctx context.Context, _ int, sender *Client) error {
+		for e.Sleep(ctx, writePause) {
+			if sender.Offer(ctx, e.LeaderFirst(e.Nodes), e.DemandLimit(), e.Requests.Write(1)) == nil {
+				accepted.Add(1)
+			}
+		}
+		return nil
+	})
+	e.WaitUntil(ctx, e.DemandLimit(), func() bool {
+		err = check()
+		return err == nil
+	})
+	writer.Stop()
+	writer.AwaitWithin(ctx, ReturnLimit)
+	return accepted.Load(), err
 }
 
 // Write demands that one of the nodes accepts a write. The event names subject as the node that it is about.

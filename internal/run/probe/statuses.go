@@ -231,6 +231,15 @@ func (indexOf IndexSource) OfEach(ctx context.Context, nodes []string) []uint64 
 	})
 }
 
+// ReachedByTwo returns the highest index that two nodes have reached. A single one would not do, because some systems
+// report an index only at the leader.
+func ReachedByTwo(indexes []uint64) uint64 {
+	if len(indexes) < 2 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(indexes))[len(indexes)-2]
+}
+
 // Toward returns a function that tests whether a node has reached an index. A slow node is not stuck, so the result is
 // [StillAdvances] as long as the node advances.
 func (p Progress) Toward(ctx context.Context, node string, goal uint64, indexOf IndexSource) func() error {

@@ -46,6 +46,13 @@ func warningsOf(j *rundir.Judgement, run *judged, rule string) (warnings []rundi
 		add("members", fmt.Sprintf("connected nodes listed different members for %s: %s",
 			words.Duration(e.Time-e.Since), e.Error))
 	}
+	hasHung := func(e histories.Event) bool { return e.Fault != nil && e.Fault.Hung != "" }
+	if at := slices.IndexFunc(run.History, hasHung); at >= 0 {
+		f := run.History[at].Fault
+		add("hang", fmt.Sprintf("%s still ran %s after it was asked to stop, so it was killed; if it is written in Go or "+
+			"Java, its log has its stacks. A hang is a violation if it outlasts `stop.within` of the system file while no "+
+			"other fault is active", f.Hung, words.Duration(f.Took)))
+	}
 	return warnings
 }
 

@@ -13,6 +13,7 @@ import (
 func TestWhatIsAlarmingBecomesAWarningUnlessAFaultExplainsIt(t *testing.T) {
 	stall := histories.Event{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptStalled}
 	differ := histories.Event{Time: 9 * time.Second, Since: 5 * time.Second, Process: histories.Observer, F: evidence.MembersDiffer}
+	hang := histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{Name: "term", Phase: histories.Missed, Hung: "n1"}}
 	under := func(fault string) []histories.Event {
 		return append(withFault(histories.Fault{Name: fault, Nodes: []string{"n1"}}, 4, 6), differ)
 	}
@@ -24,6 +25,7 @@ func TestWhatIsAlarmingBecomesAWarningUnlessAFaultExplainsIt(t *testing.T) {
 		"nothing":                   {nil, rundir.StatusValid, ""},
 		"a stall":                   {[]histories.Event{stall}, rundir.StatusUnknown, "stall"},
 		"a stall that is violation": {[]histories.Event{stall}, rundir.StatusInvalid, ""},
+		"a hang at the stop":        {[]histories.Event{hang}, rundir.StatusValid, "hang"},
 		"members after a removal":   {under("remove"), rundir.StatusValid, "members"},
 		"members under a partition": {under("partition"), rundir.StatusValid, ""},
 	} {

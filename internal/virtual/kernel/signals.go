@@ -100,6 +100,13 @@ func (h *Host) Signal(signal syscall.Signal) {
 	h.process.signal(signal)
 }
 
+// Ignores reports whether the host's process has told the kernel to discard a signal.
+func (h *Host) Ignores(signal syscall.Signal) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.process.signals.ignored&setOf([]os.Signal{signal}) != 0
+}
+
 // signal delivers a signal. The caller holds the host's lock, and does not wait for the end of the process.
 func (p *Process) signal(signal syscall.Signal) {
 	if signal == syscall.SIGKILL || p.signals.deliver(signal) {

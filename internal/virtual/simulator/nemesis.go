@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -16,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
+	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
@@ -40,8 +42,10 @@ func (t *test) forFaults() faults.Cluster {
 		Affected:  func(node string, rule faultspec.Rule) bool { return host(node).RuleFired(rule) },
 		Runs:      func(node string) bool { return host(node).Runs() },
 		Damage:    t.processes.damage,
-		HideNames: t.network.HideNames,
-		WriteSize: phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold, Readdress: t.network.Readdress,
+		HideNames: t.network.HideNames, StopsWithin: t.hosts.nodes[t.Nodes[0]].process.Stop.Within,
+		DumpIfAsked: func(node string) bool { return t.hosts.nodes[node].dumpIfAsked() },
+		WriteSize:   phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold,
+		Readdress: t.network.Readdress,
 	}
 	if t.described.Data != "" {
 		cluster.Storage = func(node string) histories.Storage { return host(node).Storage() }
@@ -54,7 +58,7 @@ func (t *test) stop(node string) {
 	n := t.hosts.nodes[node]
 	n.cancelRestart()
 	n.mu.Lock()
-	n.asked = true
+	n.asked, n.hasStopRequest = true, false
 	n.mu.Unlock()
 	if t.system.Can.Stopping == nil {
 		t.askToExit(n, t.system.Adapter.Process(t.hosts, node).Stop)
@@ -72,10 +76,46 @@ func (t *test) stop(node string) {
 
 func (t *test) askToExit(n *node, how clusters.Stop) {
 	if len(how.Argv) == 0 {
-		n.host.Signal(unix.SignalNum("SIG" + cmp.Or(how.Signal, "TERM")))
+		signal := unix.SignalNum("SIG" + cmp.Or(how.Signal, "TERM"))
+		if !n.host.Ignores(signal) {
+			n.noteStopRequest()
+		}
+		n.host.Signal(signal)
 		return
 	}
-	go func() { _, _ = t.hosts.output(context.Background(), n.name, how.Argv) }() // the nemesis sees whether it exits
+	go func() {
+		// After an error the nemesis still sees whether the process exits.
+		if _, err := t.hosts.output(context.Background(), n.name, how.Argv); err == nil {
+			n.noteStopRequest()
+		}
+	}()
+}
+
+// noteStopRequest notes that the process has got its signal, or that its stop command has succeeded.
+func (n *node) noteStopRequest() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.hasStopRequest = true
+}
+
+// dumpIfAsked reports whether the process has got a request to stop. If so, it writes the stacks of the process to its
+// log, as Go does at SIGQUIT.
+func (n *node) dumpIfAsked() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.asked || !n.hasStopRequest {
+		return false
+	}
+	n.log.Print("SIGQUIT: quit")
+	for stack := range strings.SplitSeq(rewrite.RestoreNames(hooks.Stacks()), "\n\n") {
+		if header, _, _ := strings.Cut(stack, "\n"); strings.Contains(header, ", node "+n.name+"]") {
+			for line := range strings.SplitSeq("\n"+stack, "\n") {
+				n.log.Print(line)
+			}
+		}
+	}
+	n.log.Print("")
+	return true
 }
 
 // hold holds the messages of exactly these pairs, and the clients of exactly these nodes.

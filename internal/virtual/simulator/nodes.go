@@ -51,6 +51,8 @@ type node struct {
 	asked    bool          // the present process was asked to exit
 	restart  *time.Timer   // starts the process after a known finding; nil: it is not waiting for that
 	released chan struct{} // is closed when the clients may send again; nil unless a fault holds them
+	// hasStopRequest is true once the latest request to exit has reached its process.
+	hasStopRequest bool
 }
 
 func (n *node) Name() string { return n.name }

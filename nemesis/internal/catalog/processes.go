@@ -38,16 +38,20 @@ func (Kill) About() About {
 
 func (Kill) Plan(scene Scene) (Planned, error) { return planDown(scene) }
 
+// TermName is the name of the fault [Term].
+const TermName = "term"
+
 type Term struct{}
 
 func (Term) About() About {
 	return About{
-		Name: "term", Group: "kill", Effect: staysDown, BeginsWithRequest: true,
+		Name: TermName, Group: "kill", Effect: staysDown, BeginsWithRequest: true,
 		Meaning: "asks the process to exit (SIGTERM, unless the system defines another way) and restarts it at the end: " +
 			"an orderly restart, with everything that the system does at shutdown",
 		Params: []schedule.Param{{
 			Name: "patience", Kind: Duration, Default: "5s", Least: "100ms", Most: "30s",
-			Meaning: "how long the process may take to exit; after that it is killed, and the fault did not take effect",
+			Meaning: "how long the process may take to exit, besides twice its `stop.within`; after that it is asked for " +
+				"its stacks, and killed",
 		}},
 		NeedsInVirtualTime: needs(faultspec.Stops),
 		Target:             schedule.Always(One),

@@ -237,26 +237,3 @@ func (c *Check) DemandUnder(ctx context.Context, leader string, followers []stri
 		return nil
 	})
 }
-
-// DemandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow
-// but makes progress is not accused.
-func (c *Check) DemandCatchUp(ctx context.Context, learner string) bool {
-	for _, applied := range []probe.IndexSource{c.Progress.AppliedByStatus, c.Progress.AppliedByState} {
-		goal := slices.Max(applied.OfEach(ctx, c.Nodes))
-		if goal > 0 {
-			hasReached := c.Progress.Toward(ctx, learner, goal, applied)
-			check := func() error { return c.AllowForLearner(learner, hasReached()) }
-			return c.Demands.Eventually(ctx, learnerCatchUp, learner, c.DemandLimit(), check)
-		}
-	}
-	return true
-}
-
-// AllowForLearner excuses a [probe.SilentNode] that may be a learner and still answers the polls of its status. Some
-// systems, such as etcd, refuse all other requests at a learner. Any other error is returned unchanged.
-func (c *Check) AllowForLearner(node string, err error) error {
-	if !probe.IsSilent(err) || c.Requested.Is(node, faultspec.Voter) || !c.Observer.Latest(node).Up {
-		return err
-	}
-	return probe.Undecided(grounds.ByFact("learner-without-state"), "a learner reports its status, but no state", node)
-}

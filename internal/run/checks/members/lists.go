@@ -26,8 +26,9 @@ type listComparison struct {
 }
 
 type memberList struct {
-	text  string
-	nodes []string
+	text    string
+	nodes   []string
+	isJoint bool
 	// since and until are when the node first and last gave this list.
 	since, until time.Duration
 }
@@ -38,7 +39,7 @@ const membersLag = 3 * time.Second
 // add records an [evidence.MembersDiffer] if a node's list has long differed from another node's list.
 func (m *listComparison) add(history observer.History, node string, members []clusters.Member) {
 	now := history.Elapsed()
-	own := memberList{text: Describe(members), nodes: Names(members), since: now, until: now}
+	own := memberList{text: Describe(members), nodes: Names(members), isJoint: IsJoint(members), since: now, until: now}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if before := m.latest[node]; before.text == own.text && now-before.until < membersLag {
@@ -55,6 +56,13 @@ func (m *listComparison) add(history observer.History, node string, members []cl
 			observer.Record(history, histories.Event{F: evidence.MembersDiffer, Node: node, Error: text, Since: since})
 		}
 	}
+}
+
+// wasJoint reports whether the last list of a node showed a joint configuration.
+func (m *listComparison) wasJoint(node string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.latest[node].isJoint
 }
 
 // Describe returns members in the order of their names, without their IDs.

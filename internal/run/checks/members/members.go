@@ -1,9 +1,10 @@
 // Package members changes the members of a cluster, and demands that each acknowledged change has the requested result.
 //
 // That catches a change that is ignored, a change that drops another member, a node that keeps an old configuration,
-// and a learner that never gets entries. The check must not accuse a follower that learns of a change late, or a
-// learner that is slow but advances. It demands nothing about a node whose request got no answer, because that request
-// may take effect at any later time, and nothing of a system that declares that it manages its members itself.
+// a joint configuration that is never left, and a learner that never gets entries. The check must not accuse a follower
+// that learns of a change late, or a learner that is slow but advances. It demands nothing about a node whose request
+// got no answer, because that request may take effect at any later time, and nothing of a system that declares that it
+// manages its members itself.
 package members
 
 import (

@@ -9,16 +9,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
-	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -30,13 +27,9 @@ var nodeRejoins = demands.Demand{
 	Excuses: demands.NeedsEveryNode,
 }
 
-const (
-	// writePause is the time between two writes while a node has to catch up.
-	writePause = 200 * time.Millisecond
-	// pollGrace is how long the ordinary polls may show a node behind the others before the demand is made. It covers a
-	// heartbeat and a poll, so that the check sends no request to a healthy cluster.
-	pollGrace = time.Second
-)
+// pollGrace is how long the ordinary polls may show a node behind the others before the demand is made. It covers a
+// heartbeat and a poll, so that the check sends no request to a healthy cluster.
+const pollGrace = time.Second
 
 // Check makes the demand on a cluster whose nodes are all connected.
 type Check struct {
@@ -88,13 +81,7 @@ func (c Check) isBehindInPolls(node string) bool {
 	own := c.Observer.Polled(node)
 	others := lists.Map(probe.Except(c.Nodes, node), c.Observer.Polled)
 	commits := lists.Map(others, func(s histories.Status) uint64 { return s.Commit })
-	return own.Up && (own.Commit < reachedByTwo(commits) || isAboveAll(own, others))
-}
-
-// reachedByTwo returns the highest index that two nodes have reached. A single one would not do, because some systems
-// report an index only at the leader.
-func reachedByTwo(indexes []uint64) uint64 {
-	return slices.Sorted(slices.Values(indexes))[len(indexes)-2]
+	return own.Up && (own.Commit < probe.ReachedByTwo(commits) || isAboveAll(own, others))
 }
 
 // isAboveAll reports whether the other nodes agree on their current term, and a node is in a later one. Such a node
@@ -115,28 +102,11 @@ func (c Check) Demand(ctx context.Context, node string) follow.Answer {
 	if hasRejoined == nil {
 		return follow.Unknown
 	}
-	stalls := clock.StallMeter{Clock: c.Clock}
-	stopMeasuring := stalls.Start()
-	defer stopMeasuring()
-	wasOverloaded := stalls.Watch()
-	of := probe.Subject{Node: node, Since: c.History.Elapsed()}
-
-	writes, err := c.awaitDuringWrites(ctx, hasRejoined)
+	isMet := c.Demands.DuringWrites(ctx, nodeRejoins, node, "a node stays behind", hasRejoined)
 	if ctx.Err() != nil {
 		return follow.Unknown
 	}
-	if err != nil {
-		err = fmt.Errorf("%w, although all nodes were connected, and the cluster has since accepted %d writes in %s", err,
-			writes, c.DemandLimit())
-	}
-	if err != nil && writes == 0 {
-		guess := grounds.ByGuess("lag-without-writes", "raise --recovery-limit")
-		err = probe.Undecided(guess, "a node stays behind while no write succeeds", node)
-	}
-	if err != nil && wasOverloaded() {
-		c.Record(histories.Event{F: histories.Probed, Key: histories.Overloaded, Since: of.Since})
-	}
-	if c.Demands.RecordForQuorum(ctx, nodeRejoins, of, err) {
+	if isMet {
 		return follow.Yes
 	}
 	return follow.No
@@ -146,7 +116,7 @@ func (c Check) Demand(ctx context.Context, node string) follow.Answer {
 func (c Check) testOf(ctx context.Context, node string) (hasRejoined func() error) {
 	others := probe.Except(c.Nodes, node)
 	for _, indexOf := range []probe.IndexSource{c.Progress.AppliedByState, c.Progress.CommitByStatus} {
-		if goal := reachedByTwo(indexOf.OfEach(ctx, others)); goal > 0 {
+		if goal := probe.ReachedByTwo(indexOf.OfEach(ctx, others)); goal > 0 {
 			return c.Progress.Toward(ctx, node, goal, indexOf)
 		}
 	}
@@ -161,25 +131,4 @@ func (c Check) testOf(ctx context.Context, node string) (hasRejoined func() erro
 		}
 		return nil
 	}
-}
-
-// awaitDuringWrites keeps writing until a test succeeds or the time of a demand is over. It returns the number of
-// writes that have succeeded, and the last result of the test.
-func (c Check) awaitDuringWrites(ctx context.Context, test func() error) (writes int64, err error) {
-	var accepted atomic.Int64
-	writer := c.Requests.StartClients(ctx, 1, func(ctx context.Context, _ int, sender *probe.Client) error {
-		for c.Sleep(ctx, writePause) {
-			if sender.Offer(ctx, c.LeaderFirst(c.Nodes), c.DemandLimit(), c.Requests.Write(1)) == nil {
-				accepted.Add(1)
-			}
-		}
-		return nil
-	})
-	c.WaitUntil(ctx, c.DemandLimit(), func() bool {
-		err = test()
-		return err == nil
-	})
-	writer.Stop()
-	writer.AwaitWithin(ctx, probe.ReturnLimit)
-	return accepted.Load(), err
 }
