@@ -29,7 +29,8 @@ func (r RandomSteps) staggered(seed uint64, number int, named []string, o option
 	if timeForEach < minInterval {
 		return nil, false
 	}
-	turn := min(timeForEach, 3*o.interval/2)
+	// In a short run, a third of the time remains for faults that overlap.
+	turn := min(max(2*timeForEach/3, minInterval), 3*o.interval/2)
 	// The last third of a turn has no fault, so that the cluster can elect a leader.
 	rest := (turn / 3).Truncate(grain)
 	for i, entry := range named {

@@ -65,6 +65,14 @@ func TestFaultsOverlapAfterEachHasHappenedAlone(t *testing.T) {
 	}
 }
 
+func TestAShortRunKeepsTimeForFaultsThatOverlap(t *testing.T) {
+	for seed := range uint64(10) {
+		if steps := expandedInTwoLanes(t, "partition pause kill", seed, 15*time.Second, true); len(steps) < 5 {
+			t.Errorf("the seed %d gives only the steps %+v", seed, steps)
+		}
+	}
+}
+
 func TestARunThatIsTooShortForTurnsStillHasEachEntry(t *testing.T) {
 	steps := expandedInTwoLanes(t, "partition clock-pause kill", 1, 3*time.Second, true)
 	if beginsAlone(steps, "clock-pause") {
