@@ -136,7 +136,11 @@ func newCluster(ctx context.Context, options Options, sysctl string) (*Cluster, 
 	c := &Cluster{options: options, id: newID(), sysctl: sysctl, engine: engine}
 	c.published = engine.gateway != nil || engine.isPodman()
 	if err := c.create(ctx); err != nil {
-		err = errors.Join(fmt.Errorf("docker cluster: %w", err), c.remove(ctx))
+		const subject = "docker cluster: "
+		if !strings.HasPrefix(err.Error(), subject) { // The errors of package ssh name the cluster already.
+			err = fmt.Errorf(subject+"%w", err)
+		}
+		err = errors.Join(err, c.remove(ctx))
 		return nil, errors.Join(err, engine.Close())
 	}
 	return c, nil
