@@ -141,3 +141,6 @@ func (d *pageData) linked(c *crash, files *nodeFiles) *crash {
 	}
 	return c
 }
+
+// Ground returns how certain the cause is and why, without repeating the "likely" of the heading on the page.
+func (c *causeView) Ground() string { return strings.TrimPrefix(c.Certainty, "likely: ") }

@@ -49,10 +49,10 @@ func leadersOfTerms(e *checkers.LeadersEvidence) string {
 }
 
 func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
-	const indent = "             " // of the names of the checkers
+	const indent = "    " // The table must fit into 80 columns.
 	var text strings.Builder
 	rows := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(rows, indent+"  fault\ttimes\ton the leader\tactive\toperations")
+	fmt.Fprintln(rows, indent+"fault\ttimes\ton the leader\tactive\toperations")
 	total := 0
 	for _, f := range e.Faults {
 		total += f.Landed
@@ -62,7 +62,7 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table stri
 		} else if f.LeaderInMinority > 0 {
 			onLeader += fmt.Sprintf(" (%d in a minority)", f.LeaderInMinority)
 		}
-		fmt.Fprintf(rows, "%s  %s\t%d\t%s\t%.1f s\t%d\n", indent, printable(oneLine(f.Title())), f.Landed, onLeader,
+		fmt.Fprintf(rows, "%s%s\t%d\t%s\t%.1f s\t%d\n", indent, printable(oneLine(f.Title())), f.Landed, onLeader,
 			f.InForce.Seconds(), f.During)
 	}
 	_ = rows.Flush() // it writes to memory

@@ -82,7 +82,7 @@ func planned(plan []Field) string {
 	var parts []string
 	for _, part := range []struct{ key, before, after string }{
 		{"workload", "", ""}, {"concurrency", "", " clients"}, {"time-limit", "", ""}, {"nemesis", "random faults ", ""},
-		{"schedule", "schedule ", ""},
+		{"schedule", "schedule ", ""}, {"cluster", "", " cluster"},
 	} {
 		at := slices.IndexFunc(plan, func(f Field) bool { return f.Key == part.key })
 		if at >= 0 && plan[at].Value != "" {
@@ -136,6 +136,11 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	}
 	if e := checkers.Find[*checkers.FaultsEvidence](r.Results...); e != nil {
 		facts = append(facts, Field{"faults", faultCounts(e)})
+	}
+	if e := checkers.Find[*checkers.LeadersEvidence](r.Results...); e != nil && r.Verdict == string(checkers.Valid) {
+		if len(e.Terms) > 0 && len(e.Conflicts) == 0 {
+			facts = append(facts, Field{"leaders", plural(len(e.Terms), "term") + " seen, none with two leaders"})
+		}
 	}
 	return append(facts, Field{"Capsize", r.Version})
 }
