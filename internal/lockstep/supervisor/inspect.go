@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 
@@ -43,14 +45,26 @@ func (s *supervisor) inspect(inspection *job.Inspection) {
 		_ = unix.Tgkill(chosen.pid, t.ID, unix.SIGSTOP) // the thread is stopped, so it exists
 		t.Resume(unix.PTRACE_DETACH, 0)
 	}
-	command := exec.Command(inspection.Command[0], slices.Concat(inspection.Command[1:],
-		[]string{strconv.Itoa(chosen.pid)})...)
-	command.Stdin = os.Stdin
-	command.Stdout = os.Stdout
-	command.Stderr = os.Stdout
-	if err := command.Run(); err != nil {
+	if err := runInForeground(slices.Concat(inspection.Command, []string{strconv.Itoa(chosen.pid)})); err != nil {
 		s.giveUp(fmt.Errorf("run %s: %w", inspection.Command[0], err))
 	}
 	s.result.WasInspected = true
 	s.hasEnded = true
+}
+
+// runInForeground runs a debugger, and lends it the terminal if there is one. Otherwise a Ctrl-C that is meant for the
+// debugger would also end the caller of the supervisor.
+func runInForeground(argv []string) error {
+	const terminal = 0 // the standard input
+	command := exec.Command(argv[0], argv[1:]...)
+	command.Stdin = os.Stdin
+	command.Stdout = os.Stdout
+	command.Stderr = os.Stdout
+	if group, err := unix.IoctlGetInt(terminal, unix.TIOCGPGRP); err == nil && group == unix.Getpgrp() {
+		// The shell could not resume a suspended debugger, and this process takes the terminal back from the background.
+		signal.Ignore(unix.SIGTSTP, unix.SIGTTOU)
+		command.SysProcAttr = &syscall.SysProcAttr{Foreground: true, Ctty: terminal}
+		defer func() { _ = unix.IoctlSetPointerInt(terminal, unix.TIOCSPGRP, group) }() // the terminal may be gone
+	}
+	return command.Run()
 }
