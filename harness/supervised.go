@@ -363,6 +363,8 @@ func supervisedEnvironment() (environment []string) {
 	for _, name := range slices.Concat(inheritedVariables, secrets.Variables()) {
 		if value := os.Getenv(name); value != "" {
 			variables[name] = value
+		} else { // the number of variables would change the random numbers of Go's runtime
+			variables["_CAPSIZE_NO_"+name] = ""
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(variables)) {

@@ -16,6 +16,7 @@ import (
 type supervisedRaft struct {
 	t   *testing.T
 	dir string
+	env []string // of the checker; nil for that of the test
 }
 
 func newSupervisedRaft(t *testing.T) supervisedRaft {
@@ -26,7 +27,7 @@ func newSupervisedRaft(t *testing.T) supervisedRaft {
 		t.Skip("python3 is not installed")
 	}
 	t.Parallel()
-	r := supervisedRaft{t, t.TempDir()}
+	r := supervisedRaft{t: t, dir: t.TempDir()}
 	if err := os.CopyFS(r.dir, os.DirFS("../../docs/examples/raft")); err != nil {
 		t.Fatal(err)
 	}
@@ -59,6 +60,7 @@ func (r supervisedRaft) want(command string, status int, parts ...string) string
 	r.t.Helper()
 	c := newChecker(r.t, strings.Fields(command)...)
 	c.Dir = r.dir
+	c.Env = r.env
 	got := c.run(r.t)
 	out := strings.Join(strings.Fields(c.out.String()), " ")
 	if strings.Contains(out, "this machine cannot run programs under the supervisor") {
@@ -98,7 +100,9 @@ func (r supervisedRaft) failWithEarlyAcknowledgement() string {
 func TestAFailureOfThePythonRaftRepeatsExactly(t *testing.T) {
 	testenv.Long(t)
 	r := newSupervisedRaft(t)
-	r.wantSameHistory(r.failWithEarlyAcknowledgement(), "", 1, "INVALID")
+	failure := r.failWithEarlyAcknowledgement()
+	r.env = append(os.Environ(), "PATH="+os.Getenv("PATH")+":/of/another/shell", "GEM_PATH=/gems")
+	r.wantSameHistory(failure, "", 1, "INVALID")
 }
 
 func TestASupervisedFailureIsStoppedForGdbAndNamesAChangedProgram(t *testing.T) {

@@ -103,14 +103,17 @@ func fromMilliseconds(timeout uint64) int64 {
 	return int64(int32(timeout)) * int64(time.Millisecond)
 }
 
-// fillPage shows the clocks of the process to its next thread, and returns how often that may read them.
-func (p *process) fillPage(page *vdso.Page, now, epoch int64) (readings int64) {
-	*page = vdso.Page{
-		Readings: maxReadings, Monotonic: p.clocks.Monotonic.At(now), Wall: p.clocks.Wall.At(now + epoch),
-		MonotonicStep: int64(readingCost * p.clocks.Monotonic.Rate / guest.NormalRate),
-		WallStep:      int64(readingCost * p.clocks.Wall.Rate / guest.NormalRate),
+// fillPage shows the clocks of a process to its next thread, and returns the time that a reading takes.
+func (s *supervisor) fillPage(p *process) (cost int64) {
+	if p.file != s.root.file { // how often Go's runtime reads the clock depends on the sizes of its allocations
+		cost = readingCost
 	}
-	return maxReadings
+	*s.segment.Page = vdso.Page{
+		Readings: maxReadings, Monotonic: s.shown(p, monotonicClock), Wall: s.shown(p, wallClock),
+		MonotonicStep: int64(uint64(cost) * p.clocks.Monotonic.Rate / guest.NormalRate),
+		WallStep:      int64(uint64(cost) * p.clocks.Wall.Rate / guest.NormalRate),
+	}
+	return cost
 }
 
 // readClock answers a reading that has not used the page, or that was one too many.

@@ -31,7 +31,8 @@ const (
 	never = math.MaxInt64
 	// bootTime is the time at which a run begins.
 	bootTime = int64(1000 * time.Second)
-	// callCost and readingCost are the time of a stop and of a reading of the clock. Computation takes no time.
+	// callCost and readingCost are the time of a stop and of a reading of the clock. Computation takes no time, and
+	// neither does a reading by the first program.
 	callCost    = int64(time.Microsecond)
 	readingCost = 100
 	// maxReadings is how often a thread can read the clock before it stops.
@@ -192,14 +193,14 @@ func (s *supervisor) run(t *thread) {
 		return
 	}
 	t.endCall()
-	readings := t.process.fillPage(s.segment.Page, s.now, s.epoch)
+	cost := s.fillPage(t.process)
 	if t.usesFUSE { // one answer of a server may wake several threads, which must not continue side by side
 		t.resume(unix.PTRACE_SYSCALL)
 	} else {
 		t.resume(unix.PTRACE_CONT)
 	}
 	status, hasStopped := s.await(t)
-	s.now += (readings - min(max(s.segment.Page.Readings, 0), readings)) * readingCost
+	s.now += (maxReadings - min(max(s.segment.Page.Readings, 0), maxReadings)) * cost
 	s.segment.Page.Readings = 0 // a thread that the kernel wakes must not read the clocks of this process
 	if hasStopped {
 		s.handleStop(t, status)
