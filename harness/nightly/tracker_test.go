@@ -515,7 +515,7 @@ func TestAFailureWhoseSearchHasDisappearedMakesOneNightUnknown(t *testing.T) {
 		file := filepath.Join(b.dir, "store.yaml")
 		system, err := os.ReadFile(file)
 		b.must(err)
-		b.must(os.WriteFile(file, bytes.Replace(system, []byte("\npackage:"), []byte("\n#"), 1), 0o644))
+		b.must(os.WriteFile(file, bytes.Replace(system, []byte("\npackage:"), []byte("\nimage: a:1\n#"), 1), 0o644))
 		night, _ := b.night("No failure; 1 failed test no longer run.")
 		b.wantInReports(night, "is gone, because the system cannot run in virtual time")
 		var brief strings.Builder
