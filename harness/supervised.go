@@ -355,8 +355,10 @@ var inheritedVariables = []string{
 func supervisedEnvironment() (environment []string) {
 	variables := map[string]string{
 		"TZ": "UTC", "LANG": "C.UTF-8",
-		"TMPDIR":                  filepath.Dir(job.Root), // so that a node can rename a temporary file into its own directory
-		"PYTHONDONTWRITEBYTECODE": "1",                    // otherwise the second run would find files that the first one lacked
+		// Otherwise a node could not rename a temporary file into its own directory.
+		"TMPDIR": filepath.Dir(job.Root),
+		// Otherwise the second run would find files that the first one lacked.
+		"PYTHONDONTWRITEBYTECODE": "1",
 		"UV_USE_IO_URING":         "0",
 		"OPENSSL_ia32cap":         "~0x4000000000000010:~0x40000", // no rdrand, rdtsc or rdseed
 	}

@@ -121,6 +121,10 @@ func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supe
 	if err != nil {
 		return err
 	}
+	complete.Script, err = plan.completeScript(complete.Script) // the file lacks the faults that the cluster must prepare
+	if err != nil {
+		return err
+	}
 	defer secrets.BeginRun()()
 	now := time.Now()
 	dir := Directory(filepath.Join(job.Root, runName))

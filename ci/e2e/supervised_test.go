@@ -136,6 +136,14 @@ func TestTheFaultsOfALocalClusterRepeatUnderTheSupervisor(t *testing.T) {
 	}
 }
 
+func TestAScriptCanFailTheDisksUnderTheSupervisor(t *testing.T) {
+	testenv.Long(t)
+	if device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0); err != nil || device.Close() != nil {
+		t.Skip("FUSE is not available")
+	}
+	newSupervisedRaft(t).want("rules --system raft.yaml --cluster virtual --seed 1 log-survives-power-loss", 0, "1 held")
+}
+
 func TestACallThatTheSupervisorLacksAccusesNoProgram(t *testing.T) {
 	testenv.Long(t)
 	r := newSupervisedRaft(t)
