@@ -17,6 +17,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/reports/causes"
 )
@@ -64,10 +66,15 @@ func (a *audit) add(ctx context.Context, whole *reports.Run, bug, layer string) 
 		if r.run.Verdict == string(checkers.Invalid) {
 			r.failure()
 			r.advice(bug, layer)
+			if v.hasTraces && bug != "" {
+				r.page()
+			}
 		}
 		r.supposedFailures()
 		if v.hasTraces {
 			r.scriptMoves()
+			r.firstServices()
+			r.scriptStoppedEarly(ctx)
 		}
 	}
 	return nil
@@ -172,6 +179,38 @@ func (r *reading) scriptMoves() {
 	}
 }
 
+// scriptStoppedEarly checks what is said about a script whose run ends just after it has confirmed its situation.
+func (r *reading) scriptStoppedEarly(ctx context.Context) {
+	at := slices.IndexFunc(r.run.History, func(e histories.Event) bool {
+		return e.F == evidence.ScriptEvent && e.Key == evidence.ScriptConfirmed
+	})
+	if at >= 0 {
+		stopped := &checkers.Run{Nodes: r.run.Nodes, History: r.run.History[:at+1]}
+		summary := rules.Checker{Script: new(schedule.Script)}.Check(ctx, stopped).Summary
+		r.expect(!strings.Contains(summary, "not reach its situation"), "situation of a script", summary)
+	}
+}
+
+var (
+	// unprovable matches what no record can show: that a message has not arrived, that the record of the messages is
+	// complete, which of the entries below a hash differs, and an order of events that the invariants do not compare.
+	unprovable = regexp.MustCompile(`had not arrived|has the whole run|another entry \d+ than the one that|` +
+		`committed another entry|but \S+ had committed entry|later reads, on [^;]+; the first of them`)
+	// unseenByHooks matches the statements about a disk, which the hooks in a library do not see.
+	unseenByHooks = regexp.MustCompile(`persists its vote|persisted: term|log persisted up to|, snapshot at \d+`)
+)
+
+// page checks the further sections of a report.
+func (r *reading) page() {
+	var page strings.Builder
+	_ = reports.WriteHTML(&page, r.run) // A builder cannot fail.
+	claim := unprovable.FindString(page.String())
+	if r.run.Derived && claim == "" {
+		claim = unseenByHooks.FindString(page.String())
+	}
+	r.expect(claim == "", "claim without a record", claim)
+}
+
 var answerStep = regexp.MustCompile(`(n\d+) (acknowledges|answers|returns|shows|says that)`)
 
 func (r *reading) story(failure story.Failure) {
@@ -216,9 +255,10 @@ func (r *reading) panel(step story.Step) {
 		case "leader":
 			r.expect(r.facts.wasElected(n.Name, n.Term, beforeRun, step.At), "role in a panel", text)
 		case "follower", "leaderless":
-			if r.view.isFresh {
+			isLaterPoll := func(e histories.Event) bool { return e.Node == n.Name && isPoll(&e) && e.Time > step.At }
+			if r.view.isFresh && slices.ContainsFunc(r.facts.history, isLaterPoll) { // The polls end before the run does.
 				isLeader := r.facts.wasElected(n.Name, 0, step.At-reaction, step.At-pollInterval)
-				r.expect(!isLeader || !r.facts.leads(n.Name, 0, step.At), "role in a panel", text)
+				r.expect(!isLeader || !r.facts.commitsAsLeader(n.Name, step.At), "role in a panel", text)
 			}
 		}
 	}

@@ -134,6 +134,8 @@ var claims = []claim{
 			stayedOpen := s.to-s.from < 2*rounding || lists.All(f.cutsIn(s.from+rounding, s.to-rounding), isOpen)
 			return stayedOpen && slices.ContainsFunc(f.cutsIn(s.to, s.to), isOpen)
 		}),
+	form("end of a process", `A crash ends (?:n\d+(?:, | and ))*NODE\.`, wasRunning),
+	form("end of a process", `A crash ends NODE(?:,| and) `, wasRunning),
 	form("fault of a disk", `disk of NODE becomes slow`, diskFault("slow")),
 	form("fault of a disk", `disk of NODE stalls`, diskFault("stall")),
 	form("fault of a disk", `disk of NODE returns errors|NODE (?:gets|got) errors from its disk`,
@@ -145,6 +147,15 @@ var claims = []claim{
 	form("messages of a stall", `FROM to UNTIL, NODE sent OTHER [\w, ]*no append`, func(f *facts, s said) bool {
 		return f.sent(s, "MsgApp", -rounding) == 0
 	}),
+}
+
+// wasRunning reports whether a node had started since the last kill before a time.
+func wasRunning(f *facts, s said) bool {
+	return !slices.ContainsFunc(f.faults, func(step histories.FaultInterval) bool {
+		kill := step.First(histories.TookEffect)
+		isEarlier := kill.Time < s.to && kill.Fault.Name == "kill" && slices.Contains(kill.Fault.Nodes, s.node)
+		return isEarlier && !f.has(s.node, invariants.Boot, kill.Time, s.to) && !f.exits(s.node, kill.Time, s.to)
+	})
 }
 
 // diskFault returns the test of the claim that the disk of a node had got a fault of one of some kinds.

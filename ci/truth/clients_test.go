@@ -17,7 +17,7 @@ var (
 	// silence matches the claim that some nodes gave no answer at all, and failure the claim that they served nothing.
 	silence = regexp.MustCompile(`((?:n\d+(?:, )?)+) did not answer within`)
 	failure = regexp.MustCompile(`((?:n\d+(?:, )?)+) served no operation within|` +
-		`No operation succeeds at ((?:n\d+(?:, | and )?)+) within`)
+		`No operation succeeds at [n\d, ad]+ within|No new operation succeeds at [n\d, ad]+ from`)
 	// readers matches the nodes that are said to have returned a value after the wrong answer of a proof.
 	readers = regexp.MustCompile(`was lost: (.+?) returned|(?:later reads|reads, more than \w+ later,) returned ([^;:]+)`)
 )
@@ -47,6 +47,22 @@ func (r *reading) recovery(text string) {
 		isInTime := found.HealedAt+reaction < e.Time && e.Time < found.HealedAt+found.Bound
 		return isInTime && e.Type == histories.OK && e.Node == node
 	})
+}
+
+// firstServices checks that a node has answered an operation at each time in the table of the recovery.
+func (r *reading) firstServices() {
+	found := checkers.Find[*checkers.LivenessEvidence](r.run.Results...)
+	if found == nil {
+		return
+	}
+	for node, after := range found.Answered {
+		hasAnswered := slices.ContainsFunc(r.facts.history, func(e histories.Event) bool {
+			isOwn := func(a histories.Attempt) bool { return a.Node == node && a.Kind != histories.AttemptNotSent }
+			return e.Time == found.HealedAt+after && e.Type == histories.OK &&
+				(e.Node == node || slices.ContainsFunc(e.EarlierAttempts(), isOwn))
+		})
+		r.expect(hasAnswered, "service of a node", node+" served after "+after.String())
+	}
 }
 
 // laterReads checks that each node which a proof names as a later reader has answered such a read.

@@ -87,6 +87,14 @@ func (f *facts) leads(node string, term uint64, at time.Duration) bool {
 	return (term == 0 || last.Term == term) && !hasEnded(invariants.StepDown) && !hasEnded(invariants.Boot)
 }
 
+// commitsAsLeader reports whether a node still commits in the term that it leads at a time. The hooks of a library see
+// only later that a leader has stepped down.
+func (f *facts) commitsAsLeader(node string, at time.Duration) bool {
+	return slices.ContainsFunc(f.find(node, invariants.Commit, at, at+reaction), func(e traced) bool {
+		return e.Role == "leader" && f.leads(node, e.Term, at)
+	})
+}
+
 // electionsOf returns the times at which nodes won a term, in their order.
 func (f *facts) electionsOf(term uint64) (times []time.Duration) {
 	for _, node := range f.nodes {

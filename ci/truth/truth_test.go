@@ -13,9 +13,12 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,6 +29,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/mutants"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -35,7 +39,10 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-var keptRuns = flag.String("runs", "", "a directory that keeps the runs, so that the next test only reads them")
+var (
+	keptRuns = flag.String("runs", "", "a directory that keeps the runs, so that the next test only reads them")
+	onlyBugs = flag.String("bugs", "", "a pattern for the names of the mutants and planted bugs that get runs")
+)
 
 // fewRuns returns runs of the correct reference node. They have scripts, because those react to an answer at once, and
 // drawn faults.
@@ -65,15 +72,18 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 		plan.Nemesis = []string{"kill", "partition", "pause", "remove"}
 		simulate(plan, harness.RunOptions{})
 	}
-	var disks schedule.Schedule
+	written := schedule.Schedule{Steps: []schedule.Step{
+		{At: 100 * time.Millisecond, Duration: 800 * time.Millisecond, Fault: "kill", Target: "n5"},
+		{At: 300 * time.Millisecond, Duration: 300 * time.Millisecond, Fault: "kill", Target: "n4,n5"},
+	}}
 	for i, kind := range []string{"stall", "slow", "short"} {
-		disks.Steps = append(disks.Steps, schedule.Step{
+		written.Steps = append(written.Steps, schedule.Step{
 			At: time.Duration(2*i+1) * time.Second, Duration: time.Second, Fault: "disk", Target: "n" + strconv.Itoa(i+1),
 			Params: map[string]string{"kind": kind},
 		})
 	}
 	plan.Nemesis, plan.TimeLimit = harness.DefaultPlan().Nemesis, 7*time.Second
-	simulate(plan, harness.RunOptions{Faults: &disks})
+	simulate(plan, harness.RunOptions{Faults: &written})
 	return runs
 }
 
@@ -88,7 +98,8 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 	a.report(t)
 	for _, kind := range []string{
 		"leader of a term", "restart", "written snapshot", "order of equal times", "links in a panel", "open links",
-		"fault of a disk", "silence of a node", "readers in a proof",
+		"fault of a disk", "silence of a node", "readers in a proof", "end of a process", "service of a node",
+		"situation of a script",
 	} {
 		if a.checked[kind] == 0 {
 			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)
@@ -103,13 +114,6 @@ func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := cmp.Or(*keptRuns, t.TempDir())
-	if _, err := os.Stat(filepath.Join(dir, "mutants")); err != nil {
-		m := maker{t, root, dir, filepath.Join(t.TempDir(), "checker")}
-		m.run(root, nil, "go", "build", "-o", m.checker, "./cmd/checker")
-		m.simulateMutants()
-		m.simulateLibraries()
-	}
 	corpus, err := mutants.Load(filepath.Join(root, "ci", "mutants"), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -117,6 +121,16 @@ func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
 	layers := make(map[string]string)
 	for _, m := range corpus {
 		layers[m.Name] = m.Layer
+	}
+	dir, err := filepath.Abs(cmp.Or(*keptRuns, t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "mutants")); err != nil {
+		m := maker{t, root, dir, filepath.Join(t.TempDir(), "checker"), regexp.MustCompile(*onlyBugs)}
+		m.run(root, "go", "build", "-o", m.checker, "./cmd/checker")
+		m.simulateMutants(lists.Filter(slices.Sorted(maps.Keys(layers)), m.selected.MatchString))
+		m.simulateLibraries()
 	}
 	a := newAudit()
 	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -134,7 +148,7 @@ func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.report(t)
-	if a.runs < minRuns {
+	if a.runs < minRuns && *onlyBugs == "" {
 		t.Errorf("only %d runs were compared, want %d", a.runs, minRuns)
 	}
 }
@@ -152,34 +166,38 @@ func load(dir rundir.Directory) (*reports.Run, error) {
 type maker struct {
 	*testing.T
 	root, dir, checker string
+	selected           *regexp.Regexp
 }
 
-// run returns the output of a command. Its exit status may be a verdict, so only a command that cannot start fails.
-func (m maker) run(dir string, env []string, program string, args ...string) []byte {
+// run returns the output of a command. The exit statuses 1 and 2 are verdicts, and any other one fails the test.
+func (m maker) run(dir, program string, args ...string) []byte {
 	command := exec.CommandContext(m.Context(), program, args...)
 	command.Dir = dir
-	command.Env = append(os.Environ(), env...)
 	output, err := command.Output()
-	if exit := new(exec.ExitError); err != nil && !errors.As(err, &exit) {
+	exit, hasExited := errors.AsType[*exec.ExitError](err)
+	switch {
+	case hasExited && (exit.ExitCode() > 2 || program == "go"):
+		m.Errorf("%s: %v\n%s%s", command, err, output, exit.Stderr)
+	case err != nil && !hasExited:
 		m.Fatal(err)
 	}
 	return output
 }
 
 // simulateMutants keeps the first failed run of each mutant, and its test of one rule, which is often valid.
-func (m maker) simulateMutants() {
+func (m maker) simulateMutants(names []string) {
 	var power reports.Power
-	output := m.run(m.root, nil, m.checker, "power", "--json", "--seeds=4", "--runs="+m.TempDir())
+	output := m.run(m.root, m.checker, append([]string{"power", "--json", "--seeds=4", "--runs=" + m.TempDir()}, names...)...)
 	if err := json.Unmarshal(output, &power); err != nil {
 		m.Fatalf("read the result of checker power: %v", err)
 	}
 	for i, mutant := range power.Mutants {
 		command := cmp.Or(mutant.Virtual.Repeat, reports.ShellWord(m.checker)+" simulate --seed="+strconv.Itoa(i+1))
 		place := fmt.Sprintf(" --runs=%s --name=%s", reports.ShellWord(filepath.Join(m.dir, "mutants")), mutant.Name)
-		m.run(m.dir, nil, "sh", "-c", command+place)
+		m.run(m.root, "sh", "-c", command+place)
 		// The test of a rule replaces the workload and the faults.
 		program, _, _ := strings.Cut(command, " simulate")
-		m.run(m.dir, nil, "sh", "-c", program+" simulate --seed=1 --rule="+rules.All[i%len(rules.All)].Name+place)
+		m.run(m.root, "sh", "-c", program+" simulate --seed=1 --rule="+rules.All[i%len(rules.All)].Name+place)
 	}
 }
 
@@ -197,15 +215,18 @@ func (m maker) simulateLibraries() {
 		"hashicorp-raft": "github.com/hashicorp/raft@v1.7.3", "etcd-raft": "go.etcd.io/raft/v3@v3.7.0",
 	}
 	for name, bug := range bugs {
+		if !m.selected.MatchString(name) {
+			continue
+		}
 		source := m.TempDir()
 		module, version, _ := strings.Cut(releases[bug.System], "@")
 		if err := errors.Join(libraryedit.CopyRelease(m.Context(), source, module, version), bug.Apply(source)); err != nil {
 			m.Fatal(err)
 		}
 		flags := []string{"--system=" + bug.System, "--system-version=" + source, "--runs=" + filepath.Join(m.dir, name)}
-		m.run(source, nil, m.checker, append([]string{"simulate", "--seed=1", "--budget=30s", "--shrink=0"}, flags...)...)
+		m.run(source, m.checker, append([]string{"simulate", "--seed=1", "--budget=30s", "--shrink=0"}, flags...)...)
 		for _, seed := range []string{"1", "2"} {
-			m.run(source, nil, m.checker, append([]string{"run", "--cluster=virtual", "--time-limit=15s", "--rate=30",
+			m.run(source, m.checker, append([]string{"run", "--cluster=virtual", "--time-limit=15s", "--rate=30",
 				"--nemesis=kill,partition,remove", "--seed=" + seed}, flags...)...)
 		}
 	}

@@ -17,16 +17,15 @@ import (
 // addVariants checks the reports that a valid run would get if it had missed a write, had lost one, or had not
 // recovered.
 func (a *audit) addVariants(ctx context.Context, valid *reports.Run) error {
-	const maxReads = 2
+	valid = withEqualTimes(valid)
 	register := &linearizability.Checker{Object: linearizability.Register}
-	variants := []*reports.Run{judged(ctx, valid, withoutLeader(valid), &checkers.Liveness{Bound: time.Second})}
-	reads := 0
-	for i, e := range valid.History {
-		if e.F == "read" && e.Type == histories.OK && !e.Value.IsNil() && reads < maxReads {
-			reads++
-			variants = append(variants, judged(ctx, valid, withMissedWrite(valid, i), register),
-				judged(ctx, valid, withLostWrite(valid, i), register))
-		}
+	liveness := &checkers.Liveness{Bound: time.Second}
+	variants := []*reports.Run{
+		judged(ctx, valid, withoutLeader(valid), liveness), judged(ctx, valid, withDeadNode(valid), liveness),
+	}
+	for _, read := range chosenReads(valid.History) {
+		variants = append(variants, judged(ctx, valid, withMissedWrite(valid, read), register),
+			judged(ctx, valid, withLostWrite(valid, read), register))
 	}
 	for _, variant := range variants {
 		if err := a.add(ctx, variant, "", ""); err != nil {
@@ -34,6 +33,38 @@ func (a *audit) addVariants(ctx context.Context, valid *reports.Run) error {
 		}
 	}
 	return nil
+}
+
+// withEqualTimes rounds the times of a run. The reference nodes give each event a nanosecond of its own, whereas the
+// script of a library reacts to an answer at the very same time.
+func withEqualTimes(r *reports.Run) *reports.Run {
+	rounded := *r
+	rounded.History = slices.Clone(r.History)
+	for i, e := range r.History {
+		rounded.History[i].Time = e.Time.Truncate(time.Microsecond)
+	}
+	return &rounded
+}
+
+// chosenReads returns the positions of at most two reads that return a value. One is the first. The other is of a write
+// whose answer has the same time as a later fault, because only the history has the order of those two.
+func chosenReads(history []histories.Event) []int {
+	lastFault := make(map[time.Duration]int)
+	for i, e := range history {
+		if e.Fault != nil {
+			lastFault[e.Time] = i
+		}
+	}
+	precedesFault := make(map[string]bool)
+	for i, e := range history {
+		if e.F == "write" && e.Type == histories.OK && i < lastFault[e.Time] {
+			precedesFault[e.Key] = true
+		}
+	}
+	hasValue := func(e histories.Event) bool { return e.F == "read" && e.Type == histories.OK && !e.Value.IsNil() }
+	isOfSuchWrite := func(e histories.Event) bool { return hasValue(e) && precedesFault[e.Key] }
+	reads := []int{slices.IndexFunc(history, hasValue), slices.IndexFunc(history, isOfSuchWrite)}
+	return slices.DeleteFunc(slices.Compact(reads), func(position int) bool { return position < 0 })
 }
 
 // judged returns a run with another history, and with the result of one checker.
@@ -74,17 +105,30 @@ func withLostWrite(r *reports.Run, position int) []histories.Event {
 	return history
 }
 
-// withoutLeader replaces the answers after the last fault. Each node then redirects its reads to the first node, which
-// never answers.
-func withoutLeader(r *reports.Run) (history []histories.Event) {
+// untilLastFault returns a history without the answers after its last fault.
+func untilLastFault(r *reports.Run) []histories.Event {
+	end := len(r.History)
 	for i, e := range r.History {
 		if e.Fault != nil {
-			history = slices.Clone(r.History[:i+1])
+			end = i + 1
 		}
 	}
-	if history == nil {
-		return r.History
-	}
+	return slices.Clone(r.History[:end])
+}
+
+// withDeadNode lets a client go on from the second node, which it cannot reach, to the first. The reads of only the
+// second node then fail.
+func withDeadNode(r *reports.Run) []histories.Event {
+	dead := r.Nodes[1]
+	history := withFinalRead(untilLastFault(r), "unwritten", dead, histories.Event{Type: histories.OK, Node: r.Nodes[0]})
+	history[len(history)-2].Final, history[len(history)-1].Final = false, false
+	history[len(history)-1].SetEarlier([]histories.Attempt{histories.AttemptOf(dead, histories.ErrNotSent)})
+	return withFinalRead(history, "unwritten", dead, histories.Event{Type: histories.Fail, Node: dead, Error: "EOF"})
+}
+
+// withoutLeader lets each node redirect its reads to the first node, which never answers.
+func withoutLeader(r *reports.Run) []histories.Event {
+	history := untilLastFault(r)
 	for range 2 {
 		for _, node := range r.Nodes {
 			timeout := histories.Event{Type: histories.Fail, Node: r.Nodes[0], Error: "context deadline exceeded"}
