@@ -130,8 +130,8 @@ func logsSection(e *checkers.LogsEvidence) Section {
 func livenessSection(e *checkers.LivenessEvidence) Section {
 	t := checkers.Table{
 		Title:   "Recovery of each node at the end of the run",
-		Columns: []string{"node", "an operation that was sent to it succeeded after"},
-		Text: fmt.Sprintf("The times count from %s. Each node had %s to serve or to redirect an operation.",
+		Columns: []string{"node", "it served or redirected an operation that succeeded after"},
+		Text: fmt.Sprintf("The times count from %s. The limit of %s begins with the next operation that a node gets.",
 			clock(e.HealedAt), duration(e.Bound)),
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Answered)) {

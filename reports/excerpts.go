@@ -32,10 +32,11 @@ type excerptView struct {
 	Detailed time.Duration // from then on the rows are shorter, and the traces are shown
 	Cut      time.Duration // when the proof began, if that is before From; otherwise 0
 	// Zero is the time of day in the files at the time 0, if the logs have the times at which the harness saw the lines.
-	Zero  string
-	Nodes []excerptNode
-	Rows  []excerptRow
-	group string // the Raft group whose part of the traces is shown; empty: all
+	Zero    string
+	Derived bool // as in [Run]
+	Nodes   []excerptNode
+	Rows    []excerptRow
+	group   string // the Raft group whose part of the traces is shown; empty: all
 }
 
 // Traced reports whether any node has a trace.
@@ -166,7 +167,7 @@ func (f *nodeFiles) around(scope excerptScope) *excerptView {
 		return nil
 	}
 	elections := electionsIn(groupHistory(scope.group, f.run.History))
-	v := &excerptView{Detailed: max(scope.from, scope.to-maxExcerpt), group: scope.group}
+	v := &excerptView{Detailed: max(scope.from, scope.to-maxExcerpt), Derived: f.run.Derived, group: scope.group}
 	margin := min(max((scope.to-v.Detailed)/4, 10*time.Millisecond), 250*time.Millisecond)
 	v.Detailed -= margin
 	v.From = min(v.Detailed, scope.origin(elections))
@@ -293,13 +294,17 @@ func entriesOf(kind, link string, lines []excerpt.Line) []entry {
 
 // summarized shortens a trace, row by row.
 func (v *excerptView) summarized(lines []excerpt.Line) []excerpt.Line {
+	summarize := excerpt.Summarize
+	if v.Derived {
+		summarize = excerpt.SummarizeDerived
+	}
 	var list []excerpt.Line
 	for len(lines) > 0 {
 		end := slices.IndexFunc(lines, func(line excerpt.Line) bool { return v.row(line.At) != v.row(lines[0].At) })
 		if end < 0 {
 			end = len(lines)
 		}
-		list = append(list, excerpt.Summarize(lines[:end])...)
+		list = append(list, summarize(lines[:end])...)
 		lines = lines[end:]
 	}
 	return list

@@ -90,7 +90,7 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 			if after, hasServed := e.Answered[node]; hasServed && after <= e.Bound {
 				add(node, r.end(), "has not served its final reads")
 			} else {
-				add(node, min(e.HealedAt+e.Bound, r.end()), "has not served since "+clock(e.HealedAt))
+				add(node, min(e.HealedAt+e.Bound, r.end()), "has served no new operation since "+clock(e.HealedAt))
 			}
 		}
 	case *checkers.ServingEvidence:

@@ -45,12 +45,12 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 		list = append(list, incident{last.Time, true, "nodes have different states"})
 	}
 	for _, v := range brokenInvariants(r.Results) {
-		at, known := wall.OfEvents(v.Events)
+		at := wall.OfViolation(v)
 		switch {
 		// added below, with names
 		case v.Invariant == invariants.ElectionSafety && len(v.Events) > 0 &&
 			len(claims[v.Group][termKey{term: v.Events[0].Term}]) > 1:
-		case known:
+		case at != histories.Forever:
 			text := fmt.Sprintf("%s, %s%s: %s", v.Invariant, v.Name, ofGroup(v.Group), clock(at))
 			list = append(list, incident{at, true, text})
 		default:
@@ -62,16 +62,15 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 			if len(all) < 2 {
 				continue
 			}
-			at := all[0].at
-			if all[1].at != unknownTime {
-				at = all[1].at
-			}
-			if at == unknownTime {
+			if all[0].at == unknownTime {
 				timeless++
 				continue
 			}
 			text := fmt.Sprintf("%d leaders in term %d%s: %s", len(all), term.term, ofGroup(group), namesOf(all))
-			list = append(list, incident{at, true, text})
+			if all[1].at == unknownTime {
+				text += ", at some earlier time"
+			}
+			list = append(list, incident{min(all[1].at, r.end()), true, text})
 		}
 	}
 	slices.SortStableFunc(list, func(a, b incident) int {

@@ -20,6 +20,7 @@ type invariantView struct {
 	Number    int  // on the page, from 1
 	Told      bool // the likely cause has the explanation
 	First     bool // the page explains it first
+	Derived   bool // as in [Run]
 	Events    []happening
 	Picture   *sequence
 	Situation *checkers.Situation
@@ -57,7 +58,7 @@ func (f *nodeFiles) invariantsOf(report invariants.Report) []invariantView {
 			views[at].Others = append(views[at].Others, v)
 			continue
 		}
-		view := invariantView{Violation: v, Events: f.causesOf(v)}
+		view := invariantView{Violation: v, Events: f.causesOf(v), Derived: f.run.Derived}
 		view.Picture = drawSequence(f.run.Nodes, view.Events)
 		views = append(views, view)
 	}
@@ -90,6 +91,11 @@ func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 	for _, h := range f.elsewhere(v, list) {
 		if !slices.ContainsFunc(list, h.same) {
 			list = append(list, h)
+		}
+	}
+	if f.run.Derived {
+		for i := range list {
+			list[i].Text = excerpt.DescribeDerived(list[i].Event)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b happening) int { return cmp.Compare(a.At, b.At) })

@@ -60,6 +60,7 @@ type Run struct {
 	Traces      map[string]string      // node to the path of its trace, below Dir; nodes without a trace are absent
 	Logs        map[string]string      // node to the path of its log, likewise
 	Messages    map[string]string      // node to the path of the record of its messages, likewise
+	Derived     bool                   // hooks in a Raft library have made the traces, and not the nodes
 	Keys        *follow.Record         // where the keys of a script were stored; may be nil
 
 	mask *mask.Mask // for the lines of those files; nil until the run is masked

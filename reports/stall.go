@@ -48,13 +48,22 @@ func (r *Run) wholeStall(f checkers.Finding) (stall, bool) {
 
 func (s stall) has(at time.Duration) bool { return s.from <= at && at < s.to }
 
+func (s stall) String() string { return "From " + clock(s.from) + " to " + clock(s.to) }
+
+// recordedPart returns the part of a stall whose messages are known, because the record of a long run ends early.
+func (f *nodeFiles) recordedPart(s stall) stall {
+	if len(f.messages) > 0 {
+		s.to = min(s.to, f.messages[len(f.messages)-1].At+1)
+	}
+	return s
+}
+
 // stallTables returns the messages and the log lines of a stall, counted by kind.
 func (f *nodeFiles) stallTables(s stall) (tables []checkers.Table) {
 	const maxRows = 24
-	period := fmt.Sprintf("From %s to %s", clock(s.from), clock(s.to))
 	messages := checkers.Table{
 		Title:   "Messages during the stall",
-		Text:    period + ". A dash means that none was recorded. " + peerlog.File + " has each message.",
+		Text:    f.recordedPart(s).String() + ", as " + peerlog.File + " has them. A dash means that none was recorded.",
 		Columns: []string{"from → to", "kind", "sent", "received", "the last one"},
 	}
 	countOf := func(n int) string { return cmp.Or(strings.TrimPrefix(grouped(n), "0"), "–") }
@@ -67,7 +76,7 @@ func (f *nodeFiles) stallTables(s stall) (tables []checkers.Table) {
 	}
 	lines := checkers.Table{
 		Title:   "Log lines during the stall",
-		Text:    period + ". Lines that differ only in their numbers count as one kind.",
+		Text:    s.String() + ". Lines that differ only in their numbers count as one kind.",
 		Columns: []string{"node", "during the stall", "at other times", "the last one"},
 	}
 	for _, r := range f.repetitionsIn(s) {
@@ -180,12 +189,10 @@ func (l *link) String() string {
 
 // stallMessages returns a sentence for each of the two links that matter most in a stall.
 func (f *nodeFiles) stallMessages(s stall) []logQuote {
-	if len(f.messages) > 0 { // The record of a long run ends early.
-		s.to = min(s.to, f.messages[len(f.messages)-1].At+1)
-	}
+	s = f.recordedPart(s)
 	links := f.linksIn(s)
 	return lists.Map(links[:min(len(links), 2)], func(l *link) logQuote {
-		return logQuote{Lead: fmt.Sprintf("From %s to %s, %s", clock(s.from), clock(s.to), l)}
+		return logQuote{Lead: fmt.Sprintf("%s, %s", s, l)}
 	})
 }
 

@@ -212,7 +212,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a buffer": {
 			"100 isolate n2; 200 acknowledges n1 1 220; 210 stored n1 1; 230 kill n3 400; 900 leads n2 2" + missedByN2,
-			evidence.LostAtRestart, "n3 was not seen to store it before its crash", "n2 answers a read",
+			evidence.LostAtRestart, "n3 was not seen to store it in time", "n2 answers a read",
 		},
 		"a follower truncates": {
 			"100 isolate n3; 200 acknowledges n1 1 220; 210 stored n1,n2 1; 300 gone n2 1; 400 isolate n1; 900 leads n2 2" + missedByN2,
@@ -255,6 +255,17 @@ func TestALatePollGivesNoCopyToANodeThatWasCutOff(t *testing.T) {
 	}
 }
 
+func TestAKeyThatAReadMayHaveBroughtIsNoCopyOfTheWrite(t *testing.T) {
+	for stored, isCopy := range map[string]bool{"1900": true, "1960": false} {
+		r := execute(t, stranded+"200 acknowledges n1 1 220; 1950 misses n3 1 2050; "+stored+" stored n2 1"+missedByN2)
+		steps := r.failureStory().Steps
+		isDrawn := steps[len(steps)-1].Nodes[1].Copy == story.Stored
+		if isTold := strings.Contains(r.Cause().Text, ", and n2 at"); isTold != isCopy || isDrawn != isCopy {
+			t.Errorf("stored at %s ms:\n%s", stored, written(t, plainText, r))
+		}
+	}
+}
+
 func TestWithoutTheFilesACauseClaimsOnlyWhatTheLinksShow(t *testing.T) {
 	for statements, want := range map[string]evidence.Mechanism{
 		stranded + "200 acknowledges n1 1 820; 800 isolate nobody": evidence.OverwrittenRequest,
@@ -291,7 +302,7 @@ func TestTwoLeadersAreAForgottenVoteOnlyAfterARestart(t *testing.T) {
 	} {
 		r := execute(t, "500 leads n1 2; 900 leads n2 2; "+between)
 		steps := r.failureStory().Steps
-		if r.Cause().Mechanism != want || len(steps) == 0 || steps[len(steps)-1].Text != "n2 is seen as the leader of term 2 too." {
+		if r.Cause().Mechanism != want || len(steps) == 0 || !strings.HasSuffix(steps[len(steps)-1].Text, "n2 is seen as the leader of term 2 too.") {
 			t.Errorf("%s: %+v\n%+v", between, r.Cause(), steps)
 		}
 	}

@@ -175,7 +175,8 @@ func (c *Checker) bootRequired(n *node, e *Event, log *nodeLog) {
 		n.required = mark{}
 	case before != unknown && after != unknown && before != after:
 		c.violated(Durability, []Event{*e, acknowledged, c.versionEvent(needed, c.versions.get(needed, before))},
-			"%s had acknowledged entry %d as durable, but restarted with another entry at this index.", n.name, needed)
+			"%s had acknowledged entry %d as durable, but restarted with a log that differs at or before it.",
+			n.name, needed)
 		n.required = mark{}
 	case after == unknown:
 		c.undecide(Durability, "the log of "+n.name+" at the start of an incarnation is unknown")

@@ -29,7 +29,7 @@ func (c *Checker) durableTerm(n *node, e *Event) {
 	if e.Term < n.term {
 		before := c.event(n.termEvent)
 		before.Term = n.term
-		c.violated(TermMonotone, []Event{*e, before}, "The durable term of %s fell from %d to %d.",
+		c.violated(TermMonotone, []Event{*e, before}, "The term of %s fell from %d to %d, although it had to be durable.",
 			n.name, n.term, e.Term)
 	}
 	if e.Term != n.term {
@@ -343,7 +343,7 @@ func (c *Checker) complete(r, before *leadership) {
 	if r.event.Last < at {
 		c.checks[LeaderCompleteness]++
 		c.violated(LeaderCompleteness, evidence,
-			"%s became leader of term %d with a log that ends at entry %d, but %s had committed entry %d in term %d.",
+			"%s became leader of term %d with a log that ends at entry %d, but %s committed entry %d in the earlier term %d.",
 			r.event.Node, r.term, r.event.Last, committed.Node, at, before.term)
 		return
 	}
@@ -362,7 +362,7 @@ func (c *Checker) complete(r, before *leadership) {
 		evidence = append(evidence, c.versionEvent(at, c.versions.get(at, own)),
 			c.versionEvent(at, c.versions.get(at, before.version)))
 		c.violated(LeaderCompleteness, evidence,
-			"%s became leader of term %d with another entry %d than the one that %s had committed in term %d.",
+			"%s became leader of term %d with a log that differs, at or before entry %d, from what %s committed in term %d.",
 			r.event.Node, r.term, at, committed.Node, before.term)
 	}
 }

@@ -126,7 +126,8 @@ func (c *Checker) committedAs(index uint64, which id, e *Event, n *node) bool {
 		*e, other, c.versionEvent(index, c.versions.get(index, which)),
 		c.versionEvent(index, c.versions.get(index, s.committed)),
 	},
-		"%s committed another entry %d than %s/%d.", n.name, index, other.Node, other.Incarnation)
+		"%s committed a log that differs, at or before entry %d, from what %s committed in its start %d.",
+		n.name, index, other.Node, other.Incarnation)
 	return false
 }
 

@@ -236,8 +236,8 @@ func (v *registerViolation) reverted(later *laterValues) string {
 		len(reads) > 1 {
 		readers := lists.Map(reads, func(op histories.Operation) string { return op.Node })
 		slices.Sort(readers)
-		text = fmt.Sprintf("%s was acknowledged and then lost: no read ever returned %s, and %d later reads, on %s, "+
-			"returned %s; the first of them is %s",
+		text = fmt.Sprintf("%s was acknowledged and then lost: no read ever returned %s, and at least %d later reads, "+
+			"on %s, returned %s; one of them is %s",
 			describe(*c.between), c.new.name, len(reads), strings.Join(slices.Compact(readers), ", "), older, describe(c.again))
 	} else {
 		text += fmt.Sprintf("; %s was lost: %s returned %s afterwards", c.new.name, lists.And(v.nodes), older)

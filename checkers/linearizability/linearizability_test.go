@@ -397,7 +397,7 @@ func TestViolationsAreExplained(t *testing.T) {
 		},
 		"a first write that is lost": {
 			"p2 n2 write 2\np2 ok\np3 n1 read\np3 ok\np4 n2 read\np4 ok\nwait\np4 n1 read\np4 ok\np5 n2 read\np5 ok\np6 n3 read\np6 ok", 2,
-			[]string{"the write of 2 (process 2 on n2, 0.000–0.001 s) was acknowledged and then lost: no read ever returned 2, and 5 later reads, on n1, n2, n3, returned nothing; the first"},
+			[]string{"the write of 2 (process 2 on n2, 0.000–0.001 s) was acknowledged and then lost: no read ever returned 2, and at least 5 later reads, on n1, n2, n3, returned nothing; one of"},
 		},
 		"a write that was never read": {
 			"p1 n1 write 1\np1 ok\np2 n2 write 2\np2 ok\np3 n1 read\np3 ok 1\np3 n1 read\np3 ok 1", 3,

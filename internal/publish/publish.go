@@ -30,7 +30,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
 		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind, Conditions: f.Conditions,
 		Hint: j.Hint, HasKnown: len(known.Occurred(j.Known)) > 0, Advice: j.Advice, Keys: r.Keys, Shared: f.Shared,
-		Changed: f.Changed, Origin: f.Origin,
+		Changed: f.Changed, Origin: f.Origin, Derived: f.Program != nil && f.Program.Observed,
 		Warnings: lists.Map(j.Warnings, func(w rundir.Warning) string { return w.Text }),
 	}
 	if j.Title == "" { // the verdict of an earlier release

@@ -137,11 +137,22 @@ var omitted = []invariants.Kind{
 // Summarize shortens the lines of a trace: it describes each change of roles, terms, votes and members, and combines
 // the events of operations between them, such as "appends 7–12; commits 6–11". It keeps lines that are not events.
 func Summarize(lines []Line) []Line {
+	return summarize(lines, wording{func(step Step) string { return step.Text }, ofEntries, omitted})
+}
+
+// wording has the words for one kind of trace.
+type wording struct {
+	describe  func(Step) string
+	ofEntries func(e invariants.Event, entries string) string
+	omitted   []invariants.Kind
+}
+
+func summarize(lines []Line, w wording) []Line {
 	var list []Line
 	var made *work
 	flush := func() {
 		if made != nil {
-			list[made.place].Text, made = inGroup(made.group)+made.String(), nil
+			list[made.place].Text, made = inGroup(made.group)+made.describe(w), nil
 		}
 	}
 	elected := false
@@ -149,7 +160,7 @@ func Summarize(lines []Line) []Line {
 		step, ok := stepOf(line)
 		kind := step.Event.Kind
 		switch {
-		case ok && slices.Contains(omitted, kind):
+		case ok && slices.Contains(w.omitted, kind):
 		case ok && slices.Contains(routine, kind) && !(elected && kind == invariants.Persist): // which persists a vote
 			if made == nil || made.group != step.Event.Group {
 				flush()
@@ -161,7 +172,7 @@ func Summarize(lines []Line) []Line {
 			flush()
 			elected = ok && slices.Contains(elections, kind)
 			if ok {
-				line.Text = inGroup(step.Event.Group) + step.Text
+				line.Text = inGroup(step.Event.Group) + w.describe(step)
 			}
 			list = append(list, line)
 		}
@@ -208,7 +219,7 @@ func (w *work) add(e invariants.Event) {
 	w.last[e.Kind] = e
 }
 
-func (w *work) String() string {
+func (w *work) describe(words wording) string {
 	var parts []string
 	for _, kind := range routine {
 		first, last := w.first[kind], w.last[kind]
@@ -220,7 +231,7 @@ func (w *work) String() string {
 		if from < to && kind != invariants.Persist {
 			entries = fmt.Sprintf("%d–%d", from, to)
 		}
-		parts = append(parts, ofEntries(last, entries))
+		parts = append(parts, words.ofEntries(last, entries))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -284,7 +295,7 @@ func (f *File) Contributed(broken invariants.Invariant, to Step, since time.Dura
 		case invariants.VoteSend:
 			bears = uncounted && e.Term+1 >= to.Event.Term // a late vote of the term before
 			if e.Granted && e.Term == to.Event.Term {
-				step.Text += " (not received before the election)"
+				step.Text += " (not counted in the election)"
 			}
 		case invariants.AckSend:
 			bears = e.To == to.Event.Node && e.Term == to.Event.Term &&

@@ -209,8 +209,8 @@ func (e *LivenessEvidence) findings(run *Run) []Finding {
 		after, hasServed := e.Answered[node]
 		return !hasServed || after > e.Bound
 	})
-	symptom.LastStep = fmt.Sprintf("No operation succeeds at %s within %s after %s", lists.And(unserved), e.Bound,
-		Clock(e.HealedAt))
+	symptom.LastStep = fmt.Sprintf("No new operation succeeds at %s from %s to %s", lists.And(unserved), Clock(stall.From),
+		Clock(stall.To))
 	if len(unserved) == 0 {
 		symptom.LastStep = "The final reads at " + lists.And(e.Silent) + " do not succeed"
 	}

@@ -19,7 +19,7 @@ func TestANodeThatAnswersIsNotCalledSilent(t *testing.T) {
 		says             string
 	}{
 		"no answer":   {"context deadline exceeded", false, check.Invalid, check.Valid, "n1 served no operation within 10s"},
-		"an error":    {"500 Internal Server Error: 7", false, check.Invalid, check.Valid, "only with errors for 10s after the last heal (the last error of n1: \"500"},
+		"an error":    {"500 Internal Server Error: 7", false, check.Invalid, check.Valid, "only with errors for 10s after the start of the final reads (the last error of n1: \"500"},
 		"its timeout": {"504 Gateway Timeout", false, check.Invalid, check.Valid, "n1 answered only with errors"},
 		"too long":    {"the answer was cut off", true, check.Unknown, check.Unknown, "the answers of n1 to the final reads were too long"},
 	} {

@@ -78,8 +78,8 @@ func (l *Liveness) check(run *check.Run) check.Result {
 	_, pending := windows.Unhealed(histories.FaultIntervals(run.History))
 	for _, node := range run.Nodes {
 		r, reads := recoveryOf(node, run.History, healed, l.Bound), recoveryOf(node, run.History, final, l.Bound)
-		if r.answered {
-			evidence.Answered[node] = r.answeredAt - healed
+		if at, hasServed := firstService(node, run.History, healed); hasServed {
+			evidence.Answered[node] = at - healed
 		}
 		accuse := func(asked recovery, text string) {
 			evidence.Silent = append(evidence.Silent, node)
@@ -97,7 +97,7 @@ func (l *Liveness) check(run *check.Run) check.Result {
 		case r.answered && !reads.answered && reads.timeUntil(reads.openUntil) >= l.patience():
 			relapsed = append(relapsed, node)
 			lastErrors[node] = reads.errorAnswer
-			accuse(reads, l.describeRelapsed(since, lastErrors, node)[0])
+			accuse(reads, l.describeRelapsed(lastErrors, node)[0])
 		case r.answered && slices.Contains(pending, node) && 2*len(pending) < len(run.Nodes):
 			undecided = append(undecided, fmt.Sprintf("the cluster did not take %s back as a voter that serves", node))
 		case r.answered && isPrompt:
@@ -122,7 +122,7 @@ func (l *Liveness) check(run *check.Run) check.Result {
 		}
 	}
 	slow = slices.Concat(slow, l.describeMute(since, lastErrors, mute...),
-		l.describeRelapsed(since, lastErrors, relapsed...))
+		l.describeRelapsed(lastErrors, relapsed...))
 	result := judgeRecovery(evidence, since, slow, undecided)
 	return excuses.ApplyExcuses(run, result.WithFindings(check.ListedIn(evidence, findings)...))
 }
@@ -143,9 +143,9 @@ func (l *Liveness) describeMute(since string, lastErrors map[string]string, node
 		"%s answered only with errors for %s after "+since)
 }
 
-func (l *Liveness) describeRelapsed(since string, lastErrors map[string]string, nodes ...string) []string {
-	return l.describeUnserved(nodes, lastErrors, "%s served after "+since+", but then no final read within %s",
-		"%s served after "+since+", but then answered the final reads only with errors for %s")
+func (l *Liveness) describeRelapsed(lastErrors map[string]string, nodes ...string) []string {
+	return l.describeUnserved(nodes, lastErrors, "%s served no final read within %s",
+		"%s answered the final reads only with errors for %s")
 }
 
 // describeUnserved describes the nodes that answered with errors apart from the others, which need not have been
@@ -207,6 +207,27 @@ func keysOfFinalReads(events []histories.Event) int {
 	}
 	delete(keys, "")
 	return len(keys)
+}
+
+// firstService returns when a node first served or redirected an operation that was sent after a time, and succeeded.
+// Unlike [recoveryOf], it omits an operation that went on to another node because this one could not be reached.
+func firstService(node string, events []histories.Event, since time.Duration) (at time.Duration, hasServed bool) {
+	wasUnreachable := func(a histories.Attempt) bool { return a.Node == node && a.Kind == histories.AttemptNotSent }
+	var pairing histories.Pairing
+	for i := range events {
+		e := &events[i]
+		if e.Time < since || e.Process < 0 {
+			continue
+		}
+		invoke := pairing.Add(e)
+		if invoke == nil || e.Type != histories.OK {
+			continue
+		}
+		if e.Node == node || invoke.Node == node && !slices.ContainsFunc(e.EarlierAttempts(), wasUnreachable) {
+			return e.Time, true
+		}
+	}
+	return 0, false
 }
 
 // recovery has the operations of a node after everything was healed.

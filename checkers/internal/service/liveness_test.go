@@ -11,6 +11,16 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
+func TestANodeThatCouldNotBeReachedHasNotServed(t *testing.T) {
+	for attempt, want := range map[histories.AttemptKind]bool{histories.AttemptNotLeader: true, histories.AttemptNotSent: false} {
+		events := []histories.Event{{Type: histories.Invoke, Node: "n2"}, {Index: 1, Type: histories.OK, Node: "n1"}}
+		events[1].SetEarlier([]histories.Attempt{{Node: "n2", Kind: attempt}})
+		if _, hasServed := firstService("n2", events, 0); hasServed != want {
+			t.Errorf("after the attempt %s: %t, want %t", attempt, hasServed, want)
+		}
+	}
+}
+
 func TestLiveness(t *testing.T) {
 	const bound = 10 * time.Second
 	for name, test := range map[string]struct {
@@ -41,7 +51,7 @@ func TestLiveness(t *testing.T) {
 			l.Asks("n2", 4, 5, histories.OK, true)
 			l.Asks("n3", 4, 9, histories.Fail, true)
 			l.Asks("n3", 9, 14, histories.Info, true)
-		}, check.Invalid, "n3 served after the last heal, but then no final read within 10s"},
+		}, check.Invalid, "n3 served no final read within 10s"},
 		"the final reads end early": {func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Healed, "n1")
 			for _, node := range []string{"n1", "n2", "n3"} {

@@ -50,7 +50,7 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 	c.said = nil
 	c = c.saying(before)
 	c.Finding = ""
-	c.Certainty = "likely: nearly all failed tests have such an event before their violation, and most others have none"
+	c.Certainty = "likely: nearly all failed tests have such an event before they fail, but at most half of the others"
 	c.At = e.At
 	if c.Origin != nil && c.Origin.Kind == timeline.Restart && s.kind == crash && c.LookAt != "" {
 		return c // The reason for the exit says more than the restart that reveals it.

@@ -86,7 +86,7 @@ func storesOf(w *timeline.Write) statement.Statement {
 		return statement.New(statement.Files(w.Missed.Call), "No node", "was seen to store the key of the write")
 	}
 	said := statement.New(stores[0].Record, stores[0].Node, "stored the key of the write").Dated()
-	for _, store := range stores[1:] {
+	for _, store := range slices.DeleteFunc(stores[1:], w.MayBeOfRead) {
 		said = said.And(store.Record, ", and "+store.Node).Dated()
 	}
 	return said
@@ -249,7 +249,7 @@ func (r *Run) neverStored(w *timeline.Write, holders []string) Cause {
 		if crash.LosesPower {
 			c.Mechanism = evidence.Unsynced
 		}
-		unseen := statement.New(statement.Files(crash.At), crash.Node, "was not seen to store it before its crash")
+		unseen := statement.New(statement.Files(crash.At), crash.Node, "was not seen to store it in time")
 		return c.saying(answerOf(w), unseen, crash.Statement())
 	}
 	if r.Timeline.OriginOf(w.Missed.Node, w.Op.Call, w.Missed.Return) != nil && len(w.ReturnedLater()) > 0 {

@@ -55,8 +55,8 @@ func (w *write) events(f Failure) (events []event) {
 		e.nodes, e.isWrong = unsynced, true
 	}
 	events = append(events, e)
-	for _, store := range w.Stores(w.Missed.Call) {
-		const does, did = "stores the key of the write", "stored the key of the write" // A read may have brought it.
+	for _, store := range slices.DeleteFunc(w.Stores(w.Missed.Call), w.MayBeOfRead) {
+		const does, did = "stores the key of the write", "stored the key of the write"
 		if store.Node == f.Node && m == evidence.OldLeaderAccepted {
 			add(store, does, did, essential, true)
 		} else if store.Node == w.Missed.Node && store.At > w.Shown.Return {
@@ -301,17 +301,21 @@ func (c *teller) faultEvent(f *timeline.Fault) event {
 // a change of the members, which has events of its own.
 func (c *teller) describeFault(f *timeline.Fault) string {
 	nodes := lists.And(f.Nodes)
+	isDown := slices.ContainsFunc(f.Nodes, func(node string) bool { // so the fault may have had no process to act on
+		last, isPolled := c.ReportsUntil(f.Inject - 1)[node]
+		return cmp.Or(c.StopAt(node, f.Inject), f) != f || isPolled && !last.Up
+	})
 	switch effect := c.Effects.Of(f.Kind); {
 	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():
 		return ""
 	case f.LosesPower:
 		return "The power of " + nodes + " fails"
-	case effect.Process == histories.ProcessPaused:
+	case effect.Process == histories.ProcessPaused && !isDown:
 		return "A pause stops " + nodes
 	case f.Tears():
 		return "A write of " + nodes + " is torn"
 	}
-	if format := cmp.Or(faultSentences[f.Kind], faultSentences[f.Kind+" "+f.Params["kind"]]); format != "" {
+	if format := cmp.Or(faultSentences[f.Kind], faultSentences[f.Kind+" "+f.Params["kind"]]); format != "" && !isDown {
 		return fmt.Sprintf(format, nodes)
 	}
 	return "The " + f.Name + " fault begins on " + nodes

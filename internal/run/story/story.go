@@ -4,6 +4,7 @@ package story
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -175,8 +176,10 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 		case now+doubts.String() == links:
 		case len(unsure) > 0 && now == open:
 			said = doubts
-		case len(unsure) > 0 || e.at()-changed < timeline.PollDelay/2:
-			said = statement.New(since, "", now).Then(doubts)
+		case len(unsure) > 0:
+			said = statement.New(since, "", strings.Replace(now, "only ", "at most ", 1)).Then(doubts)
+		case e.at()-changed < timeline.PollDelay/2:
+			said = statement.New(since, "", now)
 		default:
 			said = statement.New(since, "", "Since "+checkers.Clock(changed)+", "+now)
 		}
@@ -202,15 +205,14 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 	return steps
 }
 
-// returns says which nodes of an event run again, after the last of the earlier events about them has left them paused
-// or down. Otherwise a stopped node would seem to act.
+// returns says which nodes of the earlier events were paused or down at the last of them, and run again at an event.
+// Otherwise a stopped node would seem to act, or to stay away.
 func (c *teller) returns(e event, earlier []event) (said statement.Statement) {
-	for _, node := range e.nodes {
-		told := lists.Filter(earlier, func(other event) bool { return slices.Contains(other.nodes, node) })
-		if len(told) == 0 {
+	for _, node := range c.Nodes {
+		if !slices.ContainsFunc(earlier, func(other event) bool { return slices.Contains(other.nodes, node) }) {
 			continue
 		}
-		stop := c.StopWhen(node, told[len(told)-1].Record())
+		stop := c.StopWhen(node, earlier[len(earlier)-1].Record())
 		if stop == nil || c.StopWhen(node, e.Record()) != nil {
 			continue
 		}
@@ -241,10 +243,10 @@ func (c *teller) nodeAt(name string, at statement.Record) Node {
 func (w *write) copyOn(node string, at time.Duration) Copy {
 	isOwn := func(c timeline.Copy) bool { return c.Node == node && c.Record.Compare(statement.Files(at)) <= 0 }
 	switch held := w.IsOn(node, at); {
-	case held == follow.No && slices.ContainsFunc(w.Stores(at), isOwn):
-		return Lost
-	case held != follow.Yes:
+	case held == follow.Unknown || !slices.ContainsFunc(slices.DeleteFunc(w.Stores(at), w.MayBeOfRead), isOwn):
 		return Absent
+	case held == follow.No:
+		return Lost
 	case w.IsUnsynced(node, at):
 		return Unsynced
 	}

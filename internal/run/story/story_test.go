@@ -95,11 +95,13 @@ func TestAStorySaysThatANodeRunsAgainBeforeItActs(t *testing.T) {
 		return event{Statement: statement.New(statement.Finding(at), node, does), nodes: []string{node}}
 	}
 	stops := []event{eventAt(tick, "n1", "is paused"), eventAt(3*tick, "n2", "is killed")}
+	if got := (&teller{line}).steps(stops, nil)[1].Text; got != "n1 resumed at 0.100 s. n2 is killed." {
+		t.Errorf("the step after the pause is %q", got)
+	}
 	for want, next := range map[string]event{
-		"n1 resumed at 0.100 s. n1 answers.":                eventAt(5*tick, "n1", "answers"),
 		"n2 was allowed to restart at 0.200 s. n2 answers.": eventAt(5*tick, "n2", "answers"),
+		"n2 was allowed to restart at 0.200 s. n3 answers.": eventAt(5*tick, "n3", "answers"),
 
-		"n3 answers.":    eventAt(5*tick, "n3", "answers"),
 		"n2 is removed.": eventAt(3*tick+1, "n2", "is removed"),
 		"n2 restarts.":   changeEvent(line.ChangesOf("n2", end)[0], essential),
 	} {

@@ -58,15 +58,12 @@ type Crash struct {
 	fault            *Fault
 }
 
-// Statement states the crash. No record shows when a fault that ends its nodes in turn reaches each of them.
+// Statement states the crash. The node may have been down already, or its turn may have come later.
 func (c Crash) Statement() statement.Statement {
-	did := "was stopped by a fault"
 	if c.LosesPower {
-		did = "had a power failure"
-	} else if !c.fault.about().Effect.Silences {
-		did = "became a target of the fault " + c.fault.Name
+		return statement.New(c.Record, c.Node, "had a power failure").Dated()
 	}
-	return statement.New(c.Record, c.Node, did).Dated()
+	return statement.New(c.Record, c.Node, "became a target of the fault "+c.fault.Name).Dated()
 }
 
 // Crashes returns the crashes between two times.

@@ -44,7 +44,7 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	}
 	reach := rule.With(c.Script.May).ReachIn(run.History)
 	if reach.Why != "" {
-		summary := fmt.Sprintf("the script %s did not reach its situation: %s", c.Script.Rule, reach.Why)
+		summary := fmt.Sprintf("the script %s has not completed a test of its rule: %s", c.Script.Rule, reach.Why)
 		if _, hasStalled := evidence.FirstMove(attempts, evidence.ScriptStalled); hasStalled && rule.promisesProgress() {
 			summary = fmt.Sprintf("the script %s did not see the progress that its rule demands: %s", c.Script.Rule, reach.Why)
 		}
@@ -93,7 +93,7 @@ func storyTable(name, statement string, attempts []evidence.Attempt) *checkers.T
 			table.Rows = append(table.Rows, []string{number, checkers.Clock(move.At), move.String()})
 		}
 		if attempt.Why != "" {
-			table.Rows = append(table.Rows, []string{number, "", "this attempt missed the situation: " + attempt.Why})
+			table.Rows = append(table.Rows, []string{number, "", "this attempt does not count: " + attempt.Why})
 		}
 	}
 	return table

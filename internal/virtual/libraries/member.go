@@ -31,7 +31,7 @@ type member struct {
 	installed observed.Position
 
 	promised uint64          // the highest term of a reply that was sent
-	ballot   observed.Record // the last vote that was sent
+	ballot   observed.Record // the first vote that was sent in the last term with one
 }
 
 func (m *member) emit(e invariants.Event) {
@@ -250,7 +250,9 @@ func (m *member) vote(r *observed.Record) {
 	if !r.Sent {
 		return
 	}
-	m.ballot = *r
+	if r.Term != m.ballot.Term {
+		m.ballot = *r
+	}
 	to := m.promise(r)
 	last := r.At
 	if last.Index <= m.initial.Index { // every member counts as having these entries
