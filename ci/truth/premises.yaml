@@ -83,7 +83,7 @@
 - check: internal/run/timeline.StopWhen
   shows: A fault had paused or ended the process at that record.
   phrases: [Another node than, A reply to a request that was sent before, "stopped arrives, and",
-    "likely: a paused leader does not notice that it is replaced", was paused at the time of the earlier answer]
+    "likely: a paused leader does not notice that it is replaced", was paused during the earlier answer]
 - check: internal/run/verdict.onlyVoterAt
   shows: Each other node had lost its vote by a change that had taken effect.
   phrases: [is the only voter]
@@ -101,8 +101,9 @@
     gets old and new keys in one new file, got old and new keys in one new file]
 - check: internal/run/timeline.OriginOf
   shows: The node had a sign of a snapshot before its restart, its exit or its wrong answer.
-  phrases: [restarts with a snapshot, restarted with a snapshot, "possible: a snapshot may have become the state of",
-    in between, "crashed after signs of a snapshot, and no node crashed without any",
+  phrases: [restarts with a snapshot, restarted with a snapshot, restarted from a snapshot,
+    "possible: a snapshot may have become the state of", in between,
+    "crashed after signs of a snapshot, and no node crashed without any",
     "likely: all nodes apply the same entries, so the restored state makes the difference"]
 
 # The path of a write
@@ -283,6 +284,12 @@
 - check: internal/run/checks/members.DemandLists
   shows: The list of the node stayed wrong after healing.
   phrases: [the members on NODE are wrong]
+- check: internal/run/checks/members.demandJointLeftOn
+  shows: The node still listed a joint configuration when the time was over.
+  phrases: [the node NODE never leaves its joint configuration]
+- check: internal/run/checks/stops.judge
+  shows: The process still ran after the promised time, in which no other fault was active.
+  phrases: [the node NODE hangs when it is asked to stop]
 - check: internal/run/checks/onecluster.DemandShared
   shows: A node lacks a write that another node has acknowledged.
   phrases: [the nodes have formed more than one cluster]

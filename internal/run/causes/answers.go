@@ -220,8 +220,7 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 			c.Certainty = "likely: a paused leader does not notice that it is replaced"
 			c.LookAt += ", and whether that lease can outlast a pause"
 			paused, _ := stop.Records()
-			meanwhile := statement.New(paused, op.Node, "was paused at the time of the earlier answer")
-			return c.saying(missedWrite(w), meanwhile)
+			return c.saying(missedWrite(w), statement.New(paused, op.Node, "was paused during the earlier answer"))
 		}
 	}
 	if successor, found := r.successorOf(op); found {

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/statement"
@@ -297,12 +298,9 @@ func (r *Run) withVotes(c Cause, first, second timeline.Election) Cause {
 	c = c.saying(first.Seen.AsNewLeader("was").Dated(), second.Seen.AsNewLeader("was").Dated())
 	for _, crash := range slices.Backward(crashes) {
 		c.Mechanism = evidence.ForgottenVote
-		if !slices.ContainsFunc(crashes, func(other timeline.Crash) bool { return other.Node != crash.Node }) {
-			c.suspect = crash.Node
-		}
-		c = c.saying(crash.Statement())
-		return c.in(part("whether the vote and the term are synced before a node answers, and restored at a start",
-			consensus, storage))
+		c.suspect = onlyOne(slices.Compact(lists.Map(crashes, func(other timeline.Crash) string { return other.Node })))
+		return c.saying(crash.Statement()).in(part("whether the vote and the term are synced before a node answers, and "+
+			"restored at a start", consensus, storage))
 	}
 	c.Mechanism = evidence.TwoLeaders
 	return c.in(part("whether a candidate counts only votes of its current term, and a node votes once in a term",

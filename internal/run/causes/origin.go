@@ -77,7 +77,7 @@ const maxQuote = 100
 // originAt returns the change that an event is; nil if it is none.
 func (r *Run) originAt(e evidence.SharedEvent) *timeline.Origin {
 	if o := r.Timeline.OriginOf(e.Node, 0, e.At); o != nil && o.Kind == timeline.Restart && o.At == e.At {
-		if e.Did != timeline.RestartedFromSnapshot {
+		if e.Did != timeline.RestartedWithSnapshot && e.Did != timeline.RestartedFromSnapshot {
 			o.Snapshot = nil
 		}
 		return o

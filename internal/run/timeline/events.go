@@ -54,12 +54,15 @@ var faultEvents = map[string]wording{
 	"maintain":   {"a maintenance began", deed{"begins its maintenance", "began its maintenance"}},
 }
 
-// RestartedFromSnapshot is Did in the event of a node that restarts, and has had a snapshot before.
-const RestartedFromSnapshot = "restarted with a snapshot"
+// RestartedWithSnapshot is Did in the event of a node that restarts, and has had a snapshot before.
+const RestartedWithSnapshot = "restarted with a snapshot"
+
+// RestartedFromSnapshot is what older runs have instead, although nothing shows that the node has read the snapshot.
+const RestartedFromSnapshot = "restarted from a snapshot"
 
 var (
 	clockChanged         = deed{"has its clock changed", "had its clock changed"}
-	restartsFromSnapshot = deed{"restarts with a snapshot", RestartedFromSnapshot}
+	restartsFromSnapshot = deed{"restarts with a snapshot", RestartedWithSnapshot}
 	losesQuorum          = deed{"loses its quorum", "lost its quorum"}
 	elected              = deed{"is elected", "was elected"}
 	electedAgain         = deed{"is elected again", "was elected again"}
