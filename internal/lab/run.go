@@ -49,7 +49,8 @@ func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*reports
 		return w.conclude("it was interrupted")
 	}
 	if w.unfit != "" {
-		return nil, rundir.StatusFailed, SourceError(l.dir + " cannot be tested: " + w.unfit)
+		fmt.Fprintf(out, "%s cannot be tested: %s\n", l.dir, w.unfit)
+		return nil, failedTest, nil
 	}
 	if err != nil && !hasFailed {
 		w.release()
@@ -60,14 +61,22 @@ func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*reports
 	}
 	switch {
 	case w.sum.isEmpty() && hasFailed:
-		return nil, rundir.StatusInvalid, nil
+		return nil, failedTest, nil
 	case w.sum.isEmpty():
 		return nil, rundir.StatusValid, nil
-	case hasFailed && w.sum.status() == rundir.StatusValid:
-		return w.conclude("go test has failed for the reason above")
+	case !hasFailed:
+		return w.conclude("")
 	}
-	return w.conclude("")
+	var incomplete string
+	if w.sum.status() == rundir.StatusValid {
+		incomplete = "go test has failed for the reason above"
+	}
+	result, _, err := w.conclude(incomplete)
+	return result, failedTest, err
 }
+
+// failedTest is the exit status whenever go test fails, even if the verdict is unknown, because scripts rely on that.
+const failedTest = rundir.StatusInvalid
 
 func (l *Lab) testCommand(flags []string) (child.Command, error) {
 	command := child.Command{
