@@ -14,7 +14,7 @@ var partsByInvariant = map[invariants.Invariant]raftPart{
 	invariants.ElectionSafety: titled("Second leader of a term",
 		"how votes are granted, stored and counted", "consensus"),
 	invariants.OneVote: titled("Two votes in one term",
-		"where a node stores, restores and clears its vote", "consensus"),
+		"where a node stores, restores and clears its vote", "consensus", "storage"),
 	invariants.VoteQuorum: titled("Election won without a quorum",
 		"which answers a candidate counts as votes, and how many", "consensus"),
 	invariants.UpToDateVotes: titled("Vote for an outdated log",
