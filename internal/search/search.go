@@ -166,7 +166,9 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 	if errors.Is(err, errOutdated) {
 		s.ledger.say("%v", err)
 	}
-	if err == nil {
+	// The variants of a night only repeat a failure, and leave the known findings to its search.
+	isRepetition := o.Near && o.After != nil
+	if err == nil && !isRepetition {
 		err = s.release.compareWithRelease(ctx)
 	}
 	if err == nil {
