@@ -251,6 +251,7 @@ func TestJoinedFailuresKeepTheMostFrequentTestAndTheWorstSymptom(t *testing.T) {
 				b.t.Errorf("the failure is %+v, and %s was bisected (%v)", f, b.kindBySeed[bisected.Seed], err)
 			}
 			b.wantInFiles(dir, []string{"summary.md"}, "New: A lost-write", "also: A stale-read")
+			b.wantInFiles(string(b.bisections[0].Run), []string{rundir.FailureFile}, "lost-write", "stale-read")
 		})
 	}
 }

@@ -104,6 +104,7 @@ func (k *tracker) addSymptom(found, into *reports.NightFailure) {
 
 // merge makes a listed failure a further symptom of another one.
 func (k *tracker) merge(f, into *reports.NightFailure) {
+	k.say("taken for one bug: %s; %s", into.Title, f.Title)
 	k.about(into).frequent = k.frequentRun(into)
 	into.Join(f)
 	k.about(f).joined = into
@@ -193,7 +194,6 @@ func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.
 	f.Failed = r.Failed
 	own := k.listedAs(f)
 	k.about(f).frequent = k.frequentRun(f)
-	most := r.Failed
 	var sibling *reports.NightFailure
 	for _, other := range r.others {
 		i := slices.IndexFunc(k.record.Failures, func(listed *reports.NightFailure) bool {
@@ -203,10 +203,6 @@ func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.
 		case i < 0:
 			own.Join(other.NightFailure)
 			f.Failed += other.tests
-			if other.tests > most { // a bisection looks for only one symptom
-				most = other.tests
-				k.about(f).frequent = other.Run
-			}
 		case k.record.Failures[i].IsFresh():
 			sibling = k.record.Failures[i]
 		default:

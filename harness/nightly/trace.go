@@ -80,9 +80,14 @@ func (k *tracker) bisect(ctx context.Context, f *reports.NightFailure, end time.
 	budget := time.Until(end).Round(time.Second)
 	k.say("bisecting since %.12s for up to %s: %s", f.Good, budget, f.Title)
 	defer k.remind("bisecting: " + f.Title)()
+	run := k.job.directoryOf(k.frequentRun(f))
+	if len(f.Symptoms) > 1 {
+		if err := bisect.AddSymptoms(run, wanted(f).Symptoms); err != nil {
+			return nil, err
+		}
+	}
 	return k.job.runBisection(ctx, call{checker: k.job.Checker, plan: k.test.Plan, say: k.relay}, bisect.Options{
-		Run: k.job.directoryOf(k.frequentRun(f)), Good: f.Good, Bad: cmp.Or(f.Bad, k.record.Commit), Budget: budget,
-		BuildTime: maxBuildTime,
+		Run: run, Good: f.Good, Bad: cmp.Or(f.Bad, k.record.Commit), Budget: budget, BuildTime: maxBuildTime,
 	})
 }
 

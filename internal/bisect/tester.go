@@ -233,7 +233,7 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 		b.recordFailedStart(err)
 		return
 	}
-	answer, reason := o.AnswerTo(b.failure.Failure())
+	answer, reason := o.AnswerTo(b.failure.wanted)
 	if isOfStart && o.Began() {
 		answer = recurrence.Passes
 	}

@@ -58,7 +58,8 @@ func (d Directory) Lock() (release func()) {
 	return release
 }
 
-// FailureFile describes the failure of a saved regression test. Only a test whose failure needs hooks has it.
+// FailureFile describes a failure whose test does not tell all of it. A saved regression test has it if the failure
+// needs hooks. A run has it if a night has joined further symptoms to its failure.
 const FailureFile = "failure.json"
 
 // Files in the directory of a node. On its host they are beside the log of the process.
