@@ -28,6 +28,10 @@ func Searches(plan harness.Plan, isSet func(key string) bool) *Matrix {
 	return m
 }
 
+// minSupervisedBudget is the least budget of which the supervisor gets a share. Half of a shorter one might not suffice
+// for a verdict with real processes.
+const minSupervisedBudget = 10 * time.Minute
+
 // tests returns the searches, which share a budget.
 func (s *searchedSystem) tests(budget time.Duration) []Test {
 	set := plankey.SetOf(s.isSet)
@@ -39,7 +43,9 @@ func (s *searchedSystem) tests(budget time.Duration) []Test {
 		}
 		test := searchOf(simulated, set)
 		test.isOptional = simulated.NeedsSupervisor()
-		tests = append(tests, test)
+		if !test.isOptional || budget >= minSupervisedBudget {
+			tests = append(tests, test)
+		}
 	}
 	for i := range tests {
 		tests[i].Plan.TimeLimit = budget / time.Duration(len(tests))

@@ -3,6 +3,7 @@
 package nightly
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// nightWithoutPackage runs a night of an hour for a system that needs the supervisor.
+// nightWithoutPackage runs a night for a system that needs the supervisor.
 func (b *buggy) nightWithoutPackage() *reports.Night {
 	plan := harness.DefaultPlan()
 	plan.System = filepath.Join(b.dir, "store.yaml")
@@ -24,7 +25,7 @@ func (b *buggy) nightWithoutPackage() *reports.Night {
 	b.must(os.WriteFile(plan.System, []byte(strings.Replace(string(text), "\npackage:", "\n#", 1)), 0o644))
 	plan.ResolveSystem("")
 	matrix := Searches(plan, func(string) bool { return false })
-	matrix.Budget = time.Hour
+	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	night, _, err := Run(b.t.Context(), Options{
 		Matrix: matrix, Runs: b.runs, Out: &b.out, Checker: "checker", Run: b.run, runSearch: b.search,
 		runBisection: b.bisect,
@@ -66,6 +67,16 @@ func TestOnlyAViolationUnderTheSupervisorChangesTheVerdictOfANight(t *testing.T)
 		b.bugs["crash"] = b.commit()
 		if night := b.nightWithoutPackage(); !night.Tests[0].Red() || night.Tests[0].Cluster != "virtual" {
 			t.Errorf("the first test is %+v", night.Tests[0])
+		}
+	})
+}
+
+func TestAShortNightUsesOnlyRealProcesses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBuggy(t)
+		b.budget = 5 * time.Minute
+		if night := b.nightWithoutPackage(); len(night.Tests) != 1 || night.Tests[0].Cluster != "local" {
+			t.Errorf("the tests are %+v", night.Tests)
 		}
 	})
 }
