@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -82,8 +81,7 @@ func (t *Timeline) UnsureWhen(r statement.Record) (links []string, said statemen
 // mayCut reports whether a fault can keep messages from arriving. One that the user describes can do anything.
 func (f *Fault) mayCut() bool {
 	effect := f.about().Effect
-	onlyDelays := f.Kind == "packet" && cmp.Or(f.Params["kind"], "delay") == "delay"
-	return len(f.Cut) > 0 || effect.Links && !onlyDelays || effect.Spreads && !effect.MovesReplicas
+	return len(f.Cut) > 0 || effect.Links && f.Params["kind"] != "delay" || effect.Spreads && !effect.MovesReplicas
 }
 
 // IsIsolatedFrom is like [Timeline.IsIsolated] from the beginning of an operation on. In virtual time a partition can
