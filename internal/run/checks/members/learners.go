@@ -17,6 +17,8 @@ import (
 // has to wait. It covers a heartbeat and a poll, so that the promotion of a healthy learner is not delayed.
 const learnerGrace = time.Second
 
+const learnerSymptom = "a learner stays behind"
+
 // BeforePromotion is called before the nemesis promotes a learner in order to heal a fault. If that learner seems to
 // be stuck, for example because it refuses every snapshot, the check demands that it catches up first, because the
 // promotion would repair it. The check gives up if another fault begins, or if the learner stops answering.
@@ -29,12 +31,12 @@ func (c *Check) BeforePromotion(ctx context.Context, learner string) {
 	// The limit of a demand may be longer than the limit of one attempt to heal.
 	ctx, giveUp := c.Clock.WithGrace(ctx, c.DemandLimit(), c.Timeouts.LongestDemand(c.DemandLimit()))
 	defer giveUp()
-	hasCaughtUp := c.catchUpTest(ctx, learner)
+	hasCaughtUp, _ := c.catchUpTest(ctx, learner)
 	if hasCaughtUp == nil {
 		return
 	}
 	began := c.History.Elapsed()
-	c.Demands.DuringWrites(ctx, learnerCatchUp, learner, "a learner stays behind", func() error {
+	c.Demands.DuringWrites(ctx, learnerCatchUp, learner, learnerSymptom, func() error {
 		err := hasCaughtUp()
 		if probe.IsSilent(err) || !c.Observer.Polled(learner).Up || c.lastOtherFault(learner) > began {
 			giveUp()
@@ -63,31 +65,35 @@ func (c *Check) lastOtherFault(node string) time.Duration {
 // DemandCatchUp demands that a learner applies what the most advanced node has applied now. A learner that is slow
 // but makes progress is not accused.
 func (c *Check) DemandCatchUp(ctx context.Context, learner string) bool {
-	hasCaughtUp := c.catchUpTest(ctx, learner)
+	hasCaughtUp, needsWrites := c.catchUpTest(ctx, learner)
 	if hasCaughtUp == nil {
 		return true
 	}
 	check := func() error { return c.AllowForLearner(learner, hasCaughtUp()) }
+	if needsWrites {
+		return c.Demands.DuringWrites(ctx, learnerCatchUp, learner, learnerSymptom, check)
+	}
 	return c.Demands.Eventually(ctx, learnerCatchUp, learner, c.DemandLimit(), check)
 }
 
 // catchUpTest returns a function that returns nil once a learner has applied what the most advanced node has applied
-// now, or else has the commit index of two others. It returns nil if the nodes report neither.
-func (c *Check) catchUpTest(ctx context.Context, learner string) (hasCaughtUp func() error) {
+// now, or else has the commit index of two nodes. It returns nil if the nodes report neither. A commit index needs
+// writes, because a correct follower may learn it only with the next entry.
+func (c *Check) catchUpTest(ctx context.Context, learner string) (hasCaughtUp func() error, needsWrites bool) {
 	for _, applied := range []probe.IndexSource{c.Progress.AppliedByStatus, c.Progress.AppliedByState} {
 		if goal := slices.Max(applied.OfEach(ctx, c.Nodes)); goal > 0 {
-			return c.Progress.Toward(ctx, learner, goal, applied)
+			return c.Progress.Toward(ctx, learner, goal, applied), false
 		}
 	}
 	// A system that manages its members may have spare ones, which get no entries by design.
-	if c.Traits.IsSelfManaged() {
-		return nil
+	if c.Traits.IsSelfManaged() || !c.HasAllCopies() || c.Groups.Count > 1 {
+		return nil, false
 	}
 	var committed probe.IndexSource = c.Progress.CommitByStatus
 	if goal := probe.ReachedByTwo(committed.OfEach(ctx, c.Nodes)); goal > 0 {
-		return c.Progress.Toward(ctx, learner, goal, committed)
+		return c.Progress.Toward(ctx, learner, goal, committed), true
 	}
-	return nil
+	return nil, false
 }
 
 // AllowForLearner excuses a [probe.SilentNode] that may be a learner and still answers the polls of its status. Some

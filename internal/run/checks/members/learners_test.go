@@ -65,3 +65,27 @@ func TestALearnerThatSeemsStuckMustCatchUpBeforeItsPromotion(t *testing.T) {
 		}},
 	})
 }
+
+func TestACommitIndexShowsWhetherALearnerCatchesUp(t *testing.T) {
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		New(c.Env).DemandCatchUp(ctx, "n3")
+	}, map[string]probetest.Case{
+		"it gets nothing": {Want: "invalid the learner n3 does not catch up", Setup: learnerLags(time.Hour)},
+		"it learns of a commit with the next entry": {Want: "valid the learner n3", Setup: func(c *probetest.Cluster) {
+			learnerLags(0)(c)
+			c.OnStatus = func(node string, status *histories.Status) {
+				if node == "n3" {
+					status.Commit--
+				}
+			}
+		}},
+		"it counts from its own start": {Want: "valid .*still advances", Setup: func(c *probetest.Cluster) {
+			learnerLags(0)(c)
+			c.OnStatus = func(node string, status *histories.Status) {
+				if node == "n3" {
+					status.Commit -= 999
+				}
+			}
+		}},
+	})
+}
