@@ -32,7 +32,7 @@ func TestTheCauseOfAStaleReadIsTheFirstFindingAboutANode(t *testing.T) {
 		{Node: "n2", Time: 3 * time.Second, Text: "n2: exit status 2: panic: <index>"},
 	}}}
 	stale.Results = append(stale.Results, exit)
-	if got := causeIn(t, stale); !strings.HasPrefix(got, "at 3.000 s n2: exit status 2: panic: &lt;index&gt;") {
+	if got := causeIn(t, stale); !strings.HasPrefix(got, "by 3.000 s n2: exit status 2: panic: &lt;index&gt;") {
 		t.Errorf("an exit: %q", got)
 	}
 

@@ -236,7 +236,7 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 		})
 	}
 	t := checkers.Table{Title: "Coverage by kind of fault", Columns: []string{
-		"fault", "took effect", "on the leader", "leader in minority", "leader in majority", "active",
+		"fault", "took effect", "on the leader as last seen", "leader in minority", "leader in majority", "active",
 		"operations in flight at its start", "operations during it",
 	}}
 	ofLeader := grouped

@@ -100,7 +100,7 @@ func whatPrevented(skipped, late int) string {
 		reasons = append(reasons, fmt.Sprintf("other active faults prevented %d", skipped))
 	}
 	if late > 0 {
-		reasons = append(reasons, fmt.Sprintf("the end of the run prevented %d", late))
+		reasons = append(reasons, fmt.Sprintf("%d had no effect before the run ended", late))
 	}
 	if len(reasons) == 0 {
 		return ""

@@ -40,7 +40,7 @@ func TestTheTerminalSaysWhyFewerFaultsTookEffectThanWerePlanned(t *testing.T) {
 	} {
 		run.History = append(run.History, histories.Event{Process: histories.Nemesis, Fault: &fault})
 	}
-	const want = "1 of 4 planned faults took effect (other active faults prevented 1, and the end of the run prevented 2)"
+	const want = "1 of 4 planned faults took effect (other active faults prevented 1, and 2 had no effect before the run ended)"
 	if got := run.effectiveFaults(1); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -83,7 +83,7 @@ func (r *Run) failedEvents(evidence checkers.Evidence) (events []happening) {
 	switch e := evidence.(type) {
 	case *checkers.ExitsEvidence:
 		if at := slices.IndexFunc(e.Ends, func(end checkers.ProcessEnd) bool { return end.Excused == "" }); at >= 0 {
-			add(e.Ends[at].Node, e.Ends[at].Time, "exits, although no fault explains it")
+			add(e.Ends[at].Node, e.Ends[at].Time, "has exited, although no fault explains it")
 		}
 	case *checkers.LivenessEvidence:
 		for _, node := range e.Silent {

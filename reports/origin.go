@@ -118,7 +118,7 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 		}
 	}
 	if s.crash != nil {
-		add("exit", s.to, "✗ "+s.crash.Node+" exits, with the output that is shown above")
+		add("exit", s.to, "✗ "+s.crash.Node+" has exited, with the output that is shown above")
 	}
 	slices.SortStableFunc(before, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
 	return now, before[max(0, len(before)-2*maxCell):]

@@ -177,7 +177,7 @@
 - check: internal/run/causes.wrongResult
   shows: The traces are complete and correct, or the proof has one leader and no fault. It is worded as a guess.
   phrases: [the bug may be outside of elections and replication,
-    "possible: the nodes' traces violate none of Raft's invariants",
+    "possible: no violation of Raft's invariants was found in the nodes' traces",
     "possible: no fault was active during the proof, and none had ended a process"]
 
 # Findings about nodes
@@ -187,10 +187,10 @@
 - check: checkers/internal/check.Reported
   shows: A checker has this finding, and no excuse covers it.
   phrases: ["Raft's invariant %s, %s, is violated: %s", "likely: a correct node logs no such line",
-    proven by the script's observations, its log has, "likely: the first exit that no fault explains",
+    proven by the script's observations, its log has, had exited by, "likely: the first exit that no fault explains",
     proven by the nodes' traces, proven by the nodes' status, Diverged state,
     "proven by the nodes' states; it is unknown since when", the nodes have diverged in,
-    "exits, although no fault explains it", not reported]
+    "has exited, although no fault explains it", not reported]
 - check: internal/run/causes.inApplication
   shows: The history has an observation of the state machine that precedes every wrong answer.
   phrases: ["proven: no other node can have had the change",

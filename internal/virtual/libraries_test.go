@@ -107,7 +107,7 @@ func TestALibraryIsObservedWithoutAKey(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			status, summary := invariantsAfterRestarts(t, silentStore(t, c.system, c.file, c.pairs...))
 			switch {
-			case c.want == "" && (status != harness.StatusValid || !strings.Contains(summary, "satisfy 14 of")):
+			case c.want == "" && (status != harness.StatusValid || !strings.Contains(summary, "the checks of 14 of")):
 				t.Errorf("%s: %s", status, summary)
 			case c.want != "" && (status != harness.StatusInvalid || !strings.Contains(summary, c.want)):
 				t.Errorf("%s: %s, want %s", status, summary, c.want)

@@ -33,7 +33,7 @@ func ExitFindings(run *Run, served bool) (exits []Finding) {
 
 func (end ProcessEnd) finding() Finding {
 	symptom := Symptom{
-		Name: "Unexpected exit", RunKind: known.Crash, Seen: end.Time, LastStep: end.Node + " exits", Exit: &end,
+		Name: "Unexpected exit", RunKind: known.Crash, Seen: end.Time, LastStep: end.Node + " has exited", Exit: &end,
 	}
 	return Finding{
 		Class: ClassCrash, Nodes: []string{end.Node}, From: end.Time, To: end.Time, Kind: known.Crash, Text: end.Text,

@@ -337,7 +337,7 @@ func (e *CoverageEvidence) String() string {
 	}
 	parts := make([]string, len(e.Faults))
 	for i, f := range e.Faults {
-		onLeader := fmt.Sprintf("%d on the leader", f.OnLeader)
+		onLeader := fmt.Sprintf("%d on the leader as last seen", f.OnLeader)
 		if e.LeaderUnknown {
 			onLeader = "leader unknown"
 		}
@@ -359,5 +359,5 @@ func (e *FaultsEvidence) OnLeaderText() string {
 	if e.LeaderUnknown {
 		return "the leader is unknown"
 	}
-	return fmt.Sprintf("%d on the leader", e.OnLeader)
+	return fmt.Sprintf("%d on the leader as last seen", e.OnLeader)
 }

@@ -88,7 +88,7 @@ func (f *Faults) judge(e *check.FaultsEvidence, began int) check.Result {
 	case len(e.Problems) > 0:
 		result.Verdict = check.Unknown
 		result.Summary = fmt.Sprintf("of %s, %d injected and %d healed: %s",
-			words.Plural(max(f.Planned, began), "planned fault"), e.Landed, e.Healed, strings.Join(e.Problems, "; "))
+			words.Plural(max(f.Planned, began), "fault"), e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case f.Planned == 0 && e.Landed == 0:
 		result.Summary = "no fault was planned"
 	default:
@@ -118,7 +118,7 @@ func describeOmitted(e *check.FaultsEvidence) string {
 		text += fmt.Sprintf("; skipped because of other active faults: %d", e.Skipped)
 	}
 	if e.Late > 0 {
-		text += fmt.Sprintf("; not started before the end: %d", e.Late)
+		text += fmt.Sprintf("; without effect before the end: %d", e.Late)
 	}
 	return text
 }

@@ -36,7 +36,8 @@ func (c *Exits) Check(_ context.Context, run *check.Run) check.Result {
 		return result
 	}
 	first := processEnd(result, check.MostSevere(exits)[0])
-	result.Summary = fmt.Sprintf("at %s %s", check.Clock(first.Time), first.Text)
+	// The time is that at which the exit was noticed.
+	result.Summary = fmt.Sprintf("by %s %s", check.Clock(first.Time), first.Text)
 	if first.Excused != "" {
 		result.Summary = first.Excused + excuses.AdviceFor(check.MostSevere(exits)[0]) + ": " + result.Summary
 	}

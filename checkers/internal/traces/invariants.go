@@ -333,8 +333,8 @@ func judgeInvariants(e *check.InvariantsEvidence, ctx context.Context) check.Res
 		result.Verdict, result.Summary = check.Unknown, "the traces are empty: nothing to check"
 	default:
 		result.Verdict = check.Valid
-		result.Summary = fmt.Sprintf("%d events of %s satisfy %d of Raft's invariants", e.Events,
-			words.Plural(len(e.Nodes), "node"), len(r.Checks))
+		result.Summary = fmt.Sprintf("the checks of %d of Raft's invariants found no violation in %d events of %s",
+			len(r.Checks), e.Events, words.Plural(len(e.Nodes), "node"))
 		if len(e.NotTested) > 0 {
 			result.Summary += fmt.Sprintf("; not exercised: %s", listed(e.NotTested))
 		}

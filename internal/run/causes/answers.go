@@ -339,7 +339,7 @@ func (r *Run) wrongResult() Cause {
 	c := Cause{At: v.At}.saying(reported("the bug may be outside of elections and replication"))
 	switch {
 	case r.tracesAreCorrect():
-		c.Certainty = "possible: the nodes' traces violate none of Raft's invariants"
+		c.Certainty = "possible: no violation of Raft's invariants was found in the nodes' traces"
 	case r.calm():
 		c.Certainty = "possible: no fault was active during the proof, and none had ended a process"
 	default:

@@ -334,7 +334,7 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 		text = end.Node + ": " + text
 	}
 	c := Cause{At: end.Time, Certainty: "likely: the first exit that no fault explains"}
-	c = c.saying(reported("at " + checkers.Clock(end.Time) + " " + text))
+	c = c.saying(reported("by " + checkers.Clock(end.Time) + " " + text))
 	c = c.in(r.placeOfExit(text, end.Time))
 	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil {
 		return r.failedStart(c, end, stop)

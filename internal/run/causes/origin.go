@@ -101,7 +101,7 @@ func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault
 		return c
 	}
 	c.said = nil
-	c = c.saying(c.Origin.Statement(), statement.New(statement.Finding(c.At), end.Node, "exited").Dated())
+	c = c.saying(c.Origin.Statement(), reported(end.Node+" had exited by "+checkers.Clock(c.At)))
 	if c.LookAt != "" || c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
 		return c
 	}

@@ -303,7 +303,9 @@ func (c *teller) describeFault(f *timeline.Fault) string {
 	nodes := lists.And(f.Nodes)
 	isDown := slices.ContainsFunc(f.Nodes, func(node string) bool { // so the fault may have had no process to act on
 		last, isPolled := c.ReportsUntil(f.Inject - 1)[node]
-		return cmp.Or(c.StopAt(node, f.Inject), f) != f || isPolled && !last.Up
+		return isPolled && !last.Up || slices.ContainsFunc(c.Faults, func(other timeline.Fault) bool {
+			return other.ID != f.ID && c.MayStop(&other, node) && other.Inject <= f.Inject && f.Inject < other.End(c.End())
+		})
 	})
 	switch effect := c.Effects.Of(f.Kind); {
 	case effect.Links || len(f.Cut) > 0 || len(f.Nodes) == 0 || f.ChangesMembers():

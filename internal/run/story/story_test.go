@@ -144,6 +144,17 @@ func TestALinkIsInDoubtWhileAPartitionChangesOrFlaps(t *testing.T) {
 	}
 }
 
+func TestACrashEndsOnlyAProcessThatMustStillRun(t *testing.T) {
+	for mayEnd, want := range map[bool]string{false: "A crash ends n1", true: "The kill fault begins on n1"} {
+		disk := faultEvents(tick, "disk", "n1")[:2]
+		disk[0].Fault.MayEnd = mayEnd
+		line := timeline.New(append(disk, faultEvents(2*tick, "kill", "n1")...), five, schedule.FaultEffects(), nil)
+		if got := (&teller{line}).describeFault(&line.Faults[1]); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
+
 func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
 	for key, want := range map[string]string{
 		evidence.ScriptConfirmed:  "The script causes a crash after a snapshot",
