@@ -18,7 +18,7 @@ var hashicorp = Package{
 		{"hashicorp-raft-612", Outage, []edit.Edit{
 			edit.Field("net_transport.go", "netPipeline", "capsizeQueue capsizeQueue"),
 			edit.Before("net_transport.go", "n.inprogressCh <- future", "n.capsizeQueues()"),
-			edit.Before("replication.go", "ready.Response()", "capsizeDecodes(p, ready)").In("pipelineDecode"),
+			edit.Before("replication.go", "ready.Response()", "r.capsizeDecodes(p, ready)").In("pipelineDecode"),
 		}},
 		{"hashicorp-raft-695", anything, []edit.Edit{
 			edit.Before("raft.go", "r.setCurrentTerm(", "r.capsizeStepsDown(a)").In("appendEntries"),

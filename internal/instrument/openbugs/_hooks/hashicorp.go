@@ -74,11 +74,13 @@ func (r *Raft) capsizeLeadsIn(term uint64) {
 }
 
 // capsizeQueue counts the requests of a pipeline. Its answers are no longer read after a rejection, so the sender
-// blocks for ever when the channels are full.
+// blocks for ever when the channels are full. If the rejection has deposed the leader, that harms only its shutdown,
+// which waits for the sender.
 type capsizeQueue struct {
 	cause      capsizeCause
 	unread     atomic.Int64
 	isRejected atomic.Bool
+	deposed    atomic.Value // the *Raft that has met a later term in an answer
 }
 
 func (n *netPipeline) capsizeQueues() {
@@ -86,23 +88,34 @@ func (n *netPipeline) capsizeQueues() {
 	n.capsizeCheckQueue()
 }
 
-func capsizeDecodes(p AppendPipeline, ready AppendFuture) {
+func (r *Raft) capsizeDecodes(p AppendPipeline, ready AppendFuture) {
 	n, isOfNetwork := p.(*netPipeline)
 	if !isOfNetwork {
 		return
 	}
 	n.capsizeQueue.unread.Add(-1)
-	if !ready.Response().Success && ready.Response().Term <= ready.Request().Term {
+	if ready.Response().Term > ready.Request().Term {
+		n.capsizeQueue.deposed.Store(r)
+	} else if !ready.Response().Success {
 		n.capsizeQueue.isRejected.Store(true)
-		n.capsizeCheckQueue()
 	}
+	n.capsizeCheckQueue()
 }
 
 func (n *netPipeline) capsizeCheckQueue() {
 	q := &n.capsizeQueue
 	room := cap(n.inprogressCh) + 1 + cap(n.doneCh) // the goroutine between the channels holds one request
-	if q.isRejected.Load() && q.unread.Load() > int64(room) {
+	if q.unread.Load() <= int64(room) {
+		return
+	}
+	if q.isRejected.Load() {
 		q.cause.strikes("hashicorp-raft-612")
+	}
+	if r, isDeposed := q.deposed.Load().(*Raft); isDeposed {
+		go func() {
+			<-r.shutdownCh
+			q.cause.strikes("hashicorp-raft-612")
+		}()
 	}
 }
 
