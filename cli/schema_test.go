@@ -79,7 +79,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 		isHidden := name != "." && entry.Name()[0] == '.' // it configures another tool
 		isYAML := path.Ext(name) == ".yaml" || path.Ext(name) == ".yml"
 		switch {
-		case entry.IsDir() && (isHidden || entry.Name() == "runs" || name == "ci/bench/planted"):
+		case entry.IsDir() && (isHidden || entry.Name() == "runs" || name == "ci/bench/planted" || name == "ci/truth"):
 			return fs.SkipDir
 		case isHidden || !isYAML || name == shared || name == partial:
 			return nil

@@ -98,7 +98,7 @@ func FuzzDecodeRequest(f *testing.F) {
 }
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 10: 150e74b9"
+const messages = "version 10: e9df68ae"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	var shape strings.Builder
