@@ -115,6 +115,9 @@ func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
 	}
 	gone := histories.Event{Time: time.Second, Node: "n1", Status: &histories.Status{}}
 	stays := staysOf([]histories.Event{unnamed, leader, gone}, time.Minute, nil, nil, nil)
+	if rows := changesOf(stays, nil); slices.ContainsFunc(rows, func(row []string) bool { return row[1] == unnamed.Node }) {
+		t.Errorf("a node whose status has not changed is in %q", rows)
+	}
 	if last := stays[len(stays)-1]; stays[0].To != gone.Time || last.Node != "n2" || last.state != pictures.Seeking {
 		t.Errorf("after the leader is gone: %+v", stays)
 	}

@@ -169,8 +169,9 @@ func servingSection(e *checkers.ServingEvidence) (s Section) {
 
 func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 	outages := checkers.Table{
-		Title: "Outages", Text: fmt.Sprintf("Periods of more than %s in which clients sent operations and none succeeded.",
-			duration(e.Bound)),
+		Title: "Outages",
+		Text: fmt.Sprintf("Periods of more than %s in which clients sent operations and none succeeded, up to the end of "+
+			"the workload.", duration(e.Bound)),
 		Columns: []string{"from", "to", "active faults"},
 	}
 	for _, o := range e.Outages {
@@ -292,7 +293,7 @@ func statisticsSection(e *checkers.Statistics) Section {
 func errorsSection(e *checkers.ErrorsEvidence) Section {
 	t := checkers.Table{
 		Text: "Errors that clients received. Those of one kind differ only in names and numbers. An unexpected error " +
-			"is not documented.",
+			"is not documented. The times say when the operations began.",
 		Columns: []string{"count", "first", "last", "first error of the kind"},
 	}
 	for _, kind := range e.Kinds {

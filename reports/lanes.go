@@ -22,6 +22,8 @@ type stay struct {
 	Rivals   []string // of a leader: other leaders of its term
 	Led      int      // of a node with several Raft groups: how many it leads
 	state    pictures.State
+	// isInferred is true if the stay begins with a status of another node, and not with one of its own.
+	isInferred bool
 }
 
 // staysOf returns every node's statuses in order of their beginning.
@@ -72,6 +74,7 @@ func withFollowers(stays []stay) []stay {
 			continue
 		}
 		rest := *s
+		rest.isInferred = true
 		for _, leader := range led[termKey{s.Status.Generation, s.Status.Term}] {
 			if leader.From < s.To && s.From < leader.To {
 				s.state = pictures.Following
@@ -150,7 +153,7 @@ func (s *stay) Text() string {
 		if role == "follower" { // Most systems only report whether a node leads.
 			role = "follower or candidate"
 		}
-		return fmt.Sprintf("%s%s, without a known leader", role, histories.InTerm(" in term %d", s.Status.Term))
+		return role + histories.InTerm(" in term %d", s.Status.Term)
 	case pictures.Down:
 		return "down: " + s.Cause
 	case pictures.Paused:
@@ -229,6 +232,9 @@ func changesOf(stays []stay, signs []laneSign) (rows [][]string) {
 	followed := make(map[string]bool)
 	for i := range stays {
 		s := &stays[i]
+		if s.isInferred {
+			continue
+		}
 		if before, known := followed[s.Node]; s.state != pictures.Following || known && !before {
 			changes = append(changes, laneSign{At: s.From, Node: s.Node, Text: s.Text()})
 		}

@@ -224,7 +224,7 @@ func TestABrokenPromiseOfRaftIsDrawnWithItsCauses(t *testing.T) {
 		t.Errorf("told twice: %q", got)
 	}
 	wants(t, written(t, WriteHTML, r), "Raft's invariant I3, leader elected by a quorum, is violated", "✗ becomes leader of term 2, elected by n1", `href="nodes/n1/trace.jsonl#L2">trace:2`,
-		"1 more violation of this invariant<", "nor was it later", "leaders", "not exercised by this run: I14 (snapshots)")
+		"1 further example for this invariant<", "nor was it later", "leaders", "not exercised by this run: I14 (snapshots)")
 	r.Traces = nil
 	checkers.Find[*checkers.InvariantsEvidence](r.Results[len(r.Results)-1]).Report.Violations[0].Events[1].Time = 0
 	wants(t, written(t, WriteHTML, r), "✗ becomes leader of term 2, elected by nobody", ">no time<")

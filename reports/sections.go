@@ -79,6 +79,10 @@ func (d *pageData) ResultsThat(passed bool) []checkers.Result {
 
 // planned summarizes a plan on one line.
 func planned(plan []Field) string {
+	if slices.ContainsFunc(plan, func(f Field) bool { return f.Key == "schedule" && f.Value != "" }) {
+		// A schedule replaces the random faults.
+		plan = lists.Filter(plan, func(f Field) bool { return f.Key != "nemesis" })
+	}
 	var parts []string
 	for _, part := range []struct{ key, before, after string }{
 		{"workload", "", ""}, {"concurrency", "", " clients"}, {"time-limit", "", ""}, {"nemesis", "random faults ", ""},

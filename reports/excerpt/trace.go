@@ -231,6 +231,9 @@ func (w *work) describe(words wording) string {
 		if from < to && kind != invariants.Persist {
 			entries = fmt.Sprintf("%d–%d", from, to)
 		}
+		if kind == invariants.Append && first.Term != last.Term {
+			last.Term = 0 // The entries have no common term.
+		}
 		parts = append(parts, words.ofEntries(last, entries))
 	}
 	return strings.Join(parts, "; ")

@@ -36,6 +36,14 @@ func TestWhatOperationsMakeIsToldTogetherAndAnElectionInFull(t *testing.T) {
 	}
 }
 
+func TestEntriesOfSeveralTermsAreToldWithoutATerm(t *testing.T) {
+	const hash = `"h":"0000000000000001"`
+	text := trace(`"ev":"append","i":7,"t":2,`+hash, `"ev":"append","i":8,"t":3,`+hash)
+	if got := says(Summarize(open(t, text).Around(0, 20_000_000).Lines)); !slices.Equal(got, []string{"1 appends 7–8"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestWhatLedToAnEventIsFoundInTheTrace(t *testing.T) {
 	const hash = `"h":"0000000000000001"`
 	f := open(t, trace(`"ev":"term","t":2`, `"ev":"leader","t":2,"voters":["n1#1","n3#3"]`, `"ev":"append","i":7,"t":2,`+hash, `"ev":"append","i":8,"t":2,`+hash, `"ev":"stepDown","t":3`,

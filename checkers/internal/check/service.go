@@ -123,7 +123,7 @@ func JudgeServing(e *ServingEvidence, nodes int) Result {
 		return Skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
 	default:
 		return Skipped(NeedLongerFaults, fmt.Sprintf("the faults left no connected quorum alone for longer than the "+
-			"limit, %s (at most %s)", e.Bound, Seconds(e.Longest)), e)
+			"limit, %s (at most %s; the quorum is one of all nodes, even after a removal)", e.Bound, Seconds(e.Longest)), e)
 	}
 	return result
 }

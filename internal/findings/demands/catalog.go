@@ -120,7 +120,7 @@ var catalog = []Demand{
 		Key:     "members-changed",
 		Checker: Membership,
 		Class:   Safety,
-		Met:     "each change of NODE had the requested result",
+		Met:     "each acknowledged change of NODE had the requested result",
 		Unmet:   "a change of NODE had the wrong result",
 		Excuses: MetByAnyNode,
 	},

@@ -24,7 +24,7 @@ import (
 var (
 	membersChanged = demands.Demand{
 		Key: histories.MembersChanged, Checker: demands.Membership, Class: demands.Safety,
-		Met:     "each change of NODE had the requested result",
+		Met:     "each acknowledged change of NODE had the requested result",
 		Unmet:   "a change of NODE had the wrong result",
 		Excuses: demands.MetByAnyNode,
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -67,6 +69,9 @@ var checks = []struct {
 	{invariants.VoteQuorum, "no leader without a vote", "elections"},
 }
 
+// unconfirmed sets aside what only a single status has suggested.
+var unconfirmed = grounds.ByFact("unconfirmed-suspicion")
+
 // withoutSuspicion says what a number of statuses have shown, and what they could not show.
 func withoutSuspicion(events []histories.Event, count int64) checkers.Result {
 	unjudged := lists.Map(evidence.Observations(events, unjudgedEvent), func(e *histories.Event) string { return e.Key })
@@ -79,6 +84,10 @@ func withoutSuspicion(events []histories.Event, count int64) checkers.Result {
 		}
 	}
 	summary := fmt.Sprintf("%d statuses show %s", count, lists.And(held))
+	isUnconfirmed := func(o aside.Observation) bool { return o.Excuse == unconfirmed.Name() }
+	if slices.ContainsFunc(aside.In(events), isUnconfirmed) {
+		summary += ", apart from a suspicion that later statuses did not confirm"
+	}
 	if len(omitted) > 0 {
 		summary += "; " + lists.And(omitted) + " were not checked, because it is unknown which nodes are a quorum"
 	}

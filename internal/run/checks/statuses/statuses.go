@@ -155,7 +155,7 @@ func (c *Check) conclude(s *suspicion) {
 	case isFirst:
 		// No system promises that a status is current, so only the later ones can turn it into evidence.
 		const subject = "a status has suggested a violation that later statuses did not confirm"
-		c.SetAside(grounds.ByFact("unconfirmed-suspicion"), subject, s.Text)
+		c.SetAside(unconfirmed, subject, s.Text)
 	}
 	if endCut != nil {
 		endCut()
