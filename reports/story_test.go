@@ -208,7 +208,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a snapshot without fsync": {
 			committed + "215 synced n3 1; 230 power-failure n3 400; 240 gone n3 1; 900 leads n2 2" + missedByN2,
-			evidence.UnsyncedSnapshot, "had synced it", "disappears from n3",
+			evidence.UnsyncedSnapshot, "had synced it", "later missing from n3",
 		},
 		"a buffer": {
 			"100 isolate n2; 200 acknowledges n1 1 220; 210 stored n1 1; 230 kill n3 400; 900 leads n2 2" + missedByN2,

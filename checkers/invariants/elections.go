@@ -16,6 +16,8 @@ import (
 type ballot struct {
 	candidate string
 	source    eventRef
+	// second is the last other candidate for whom a vote was reported as a violation.
+	second string
 	// low is the lowest last position that the voter's log can have had when it decided.
 	low      Position
 	lowKnown bool
@@ -65,6 +67,10 @@ func (c *Checker) durableVote(n *node, term uint64, candidate string, at eventRe
 }
 
 func (c *Checker) votedTwice(n *node, now Event, candidate string, before *ballot) {
+	if before.second == candidate {
+		return // Several events repeat one vote.
+	}
+	before.second = candidate
 	earlier := c.event(before.source)
 	earlier.Term, earlier.Candidate = now.Term, before.candidate
 	c.violated(OneVote, []Event{now, earlier}, "%s voted for both %s and %s in term %d.",

@@ -25,6 +25,18 @@ func TestALostVoteIsPlacedWhereItFirstShows(t *testing.T) {
 	}
 }
 
+func TestASecondVoteIsOneViolationHoweverOftenTheTraceRepeatsIt(t *testing.T) {
+	const twice = "n1 boot\nn1 persist t=2 vote=n1\nn1 persist t=2 vote=n2\n"
+	for script, want := range map[string]int{
+		twice + "n1 voteSend t=2 to=n2 granted\nn1 persist t=2 vote=n2\n": 1,
+		twice + "n1 persist t=2 vote=n3\n":                                2,
+	} {
+		if found := check(parse(t, script), Options{}).Violations; len(found) != want {
+			t.Errorf("%s: got %v, want %d violations", script, found, want)
+		}
+	}
+}
+
 func TestNoQuorumIsJudgedByMembersThatNobodyHasRequested(t *testing.T) {
 	const script = `n1 boot conf=n1
 n1 persist t=1 vote=n1

@@ -28,8 +28,8 @@
   phrases: [seen as the leader, of term %d, is elected, a new leader was elected, a former leader was elected again,
     was elected, is elected again, was elected again, is seen to lead]
 - check: internal/run/timeline.RoleOf
-  shows: The status names no leader, although other followers of the run name theirs.
-  phrases: [leaderless]
+  shows: The status names no leader. It is leaderless only if other followers of the run name theirs.
+  phrases: [leaderless, follower or candidate]
 - check: internal/run/timeline.ReportsUntil
   shows: It is the last status that the history has until that time.
   phrases: [The last status of, in term %d, The last statuses by then, without an answer, with applied term %d]
@@ -124,7 +124,8 @@
   phrases: [before an fsync on]
 - check: internal/run/timeline.Losses
   shows: The key was in the files of the node, and a later look has not found it.
-  phrases: [removes the write from its files, removed the write from its files, and the write disappears from,
+  phrases: [removes the write from its files, removed the write from its files,
+    and the write is later missing from,
     disappeared from the files of, which had synced it once]
 - check: internal/run/timeline.Unreplicated
   shows: Another node had the key of a write of the stall, and these nodes had none.

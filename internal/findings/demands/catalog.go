@@ -138,7 +138,7 @@ var catalog = []Demand{
 		Key:     "members-healed",
 		Checker: Membership,
 		Class:   Liveness,
-		Met:     "the final members were right on NODE",
+		Met:     "the final members were right in the answers of NODE",
 		Unmet:   "the members on NODE are wrong",
 		Excuses: NeedsEveryNode,
 	},

@@ -51,9 +51,9 @@ func TestANodeWithoutALeaderIsNotCalledAFollower(t *testing.T) {
 	}{
 		{"n1 leaderless in term 2, n2 follower", []histories.Event{following("n1", ""), following("n2", "n3"), leading}},
 		// This system never names its leader.
-		{"n1 follower in term 2", []histories.Event{following("n1", ""), following("n2", ""), leading}},
+		{"n1 follower or candidate in term 2", []histories.Event{following("n1", ""), following("n2", ""), leading}},
 		// So nothing shows whether its followers still have one.
-		{"n1 follower in term 2", []histories.Event{following("n1", ""), following("n2", "")}},
+		{"n1 follower or candidate in term 2", []histories.Event{following("n1", ""), following("n2", "")}},
 	} {
 		nodes := []string{"n1", "n2", "n3"}
 		r := Run{Timeline: timeline.New(c.history, nodes, nil, nil)}

@@ -110,9 +110,10 @@ func (s Statement) Dated() Statement {
 	return s
 }
 
-// And continues the last sentence with some words, which begin with their space or comma.
+// And continues the last sentence with some words, which begin with their space or comma. Without words, the
+// statement does not cite the record.
 func (s Statement) And(shown Record, more string) Statement {
-	if !shown.Exists() || len(s.clauses) == 0 {
+	if !shown.Exists() || more == "" || len(s.clauses) == 0 {
 		return s
 	}
 	return Statement{append(slices.Clone(s.clauses), clause{what: more, record: shown})}

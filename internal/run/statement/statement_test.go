@@ -28,6 +28,9 @@ func TestAStatementIsWordedFromItsRecords(t *testing.T) {
 	if got, want := cited.Citation(), "keys.json; history.jsonl, index 3 and 7"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+	if got := restart.And(Files(0), "").Citation(); got != restart.Citation() {
+		t.Errorf("a clause without words is cited in %q", got)
+	}
 }
 
 func TestATitleOmitsTheClausesThatHaveNoRecordOrNoRoom(t *testing.T) {

@@ -278,7 +278,7 @@ func (w *write) aboutFault(e event, m evidence.Mechanism) event {
 	if len(losses) == 0 {
 		return e
 	}
-	e.Statement = e.And(losses[0].Record, ", and the write disappears from "+lists.And(timeline.NodesOf(losses)))
+	e.Statement = e.And(losses[0].Record, ", and the write is later missing from "+lists.And(timeline.NodesOf(losses)))
 	e.importance = relevant
 	if m == evidence.Unsynced || m == evidence.UnsyncedSnapshot || m == evidence.LostAtRestart {
 		e.importance = essential

@@ -247,6 +247,8 @@ func (w *write) copyOn(node string, at time.Duration) Copy {
 		return Absent
 	case held == follow.No:
 		return Lost
+	case slices.ContainsFunc(w.Losses(), isOwn): // The key may have returned with a read.
+		return Absent
 	case w.IsUnsynced(node, at):
 		return Unsynced
 	}

@@ -150,10 +150,13 @@ func (t *Timeline) StatusAt(node string, at time.Duration) histories.Status {
 // RoleOf returns the role in a status. Most systems only report whether a node leads, so their candidates appear as
 // followers. Such a node is called "leaderless" if it names no leader, although the followers of its system do.
 func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) string {
-	if status.Role == "follower" && status.Leader == "" && t.followersNameLeaders {
+	switch {
+	case status.Role != "follower" || status.Leader != "":
+		return status.Role
+	case t.followersNameLeaders:
 		return "leaderless"
 	}
-	return status.Role
+	return "follower or candidate"
 }
 
 // LastSeen returns the last poll of a node until a record, without what may no longer have been true. That is all of it

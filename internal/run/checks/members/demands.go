@@ -36,7 +36,7 @@ var (
 	}
 	membersHealed = demands.Demand{
 		Key: histories.MembersHealed, Checker: demands.Membership, Class: demands.Liveness,
-		Met:     "the final members were right on NODE",
+		Met:     "the final members were right in the answers of NODE",
 		Unmet:   "the members on NODE are wrong",
 		Excuses: demands.NeedsEveryNode,
 	}

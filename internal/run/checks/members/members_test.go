@@ -76,7 +76,7 @@ func TestAnAcknowledgedChangeMustHaveItsResult(t *testing.T) {
 				}
 			},
 		},
-		"a slow change":            {Want: "valid .*each change of n2, n3 had", Setup: demotesSlowly(false)},
+		"a slow change":            {Want: "valid .*each acknowledged change of n2, n3 had", Setup: demotesSlowly(false)},
 		"a slow change is ignored": {Want: "unknown a change .*acknowledged late", Setup: demotesSlowly(true)},
 		"only the leader lists": {Want: "valid", Setup: func(c *probetest.Cluster) {
 			c.Fail(errors.New("no"), func(r *probetest.Request) bool { return r.Kind == "list" && r.Node != "n1" })
