@@ -130,9 +130,13 @@ func TestAFailureIsNotGoneInANightThatHasLostItsHook(t *testing.T) {
 	}
 	r := initNightlyRepository(t, init, "'*-virtual'")
 	// Clients hardly notice that a node forgets its vote, so only the hooks find this bug.
-	const correct, wrong = "r.persistVote(req.Term, req.RPCHeader.Addr)", "r.persistVote(req.LastLogTerm, req.RPCHeader.Addr)"
+	const correct, wrong = "r.persistVote(req.Term, req.Addr)", "r.persistVote(req.LastLogTerm, req.Addr)"
 	r.commitEdit("raft.go", correct, wrong)
-	r.wantNight("60s", "1 failure: 1 first seen.", nil)
+	// The headline may also count the library's known findings.
+	_, log := r.runJob("60s")
+	if night, _ := r.lastNight(); !strings.HasPrefix(night.Headline(), "1 failure: 1 first seen") {
+		t.Fatalf("the first night has not found the bug:\n%s", log)
+	}
 	r.commitEdit("raft.go", wrong, correct)
 	// No hook can follow the answer to a vote through a variable of the package.
 	answer := regexp.MustCompile(`(?s)(func \(r \*Raft\) requestVote\(.*?)rpc\.Respond\(`)
