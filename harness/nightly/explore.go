@@ -151,6 +151,7 @@ func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
 		return
 	}
 	k.joinRelatives()
+	k.doubtRareOnes()
 	if k.test.fixed != nil {
 		for _, f := range lists.Filter(k.record.Failures, (*reports.NightFailure).IsFresh) {
 			k.explain(ctx, f, min(time.Until(end)/share, maxShrink))

@@ -232,6 +232,17 @@ func TestABugIsNotNewAgainWhenTheOtherSearchFindsIt(t *testing.T) {
 	})
 }
 
+func TestARareFailureWithoutACommitIsNotCalledNewBesideAnEarlierOne(t *testing.T) {
+	for state, failed := range map[string]int{"first seen": 1, "new": 6} {
+		withOneFailure(t, state, func(b *buggy, _ string) {
+			b.newestSuspect = b.commit()
+			b.bugs["loss"] = b.newestSuspect
+			b.failedOf12 = map[string]int{"loss": failed}
+			b.night("2 failures: 1 " + state + ", 1 still there.")
+		})
+	}
+}
+
 func TestJoinedFailuresKeepTheMostFrequentTestAndTheWorstSymptom(t *testing.T) {
 	for frequent, rare := range map[string]string{"lost-write": "stale-read", "stale-read": "lost-write"} {
 		withCleanNight(t, frequent, func(b *buggy) {

@@ -169,6 +169,22 @@ func (k *tracker) joinRelatives() {
 	}
 }
 
+// doubtRareOnes keeps a rare failure without a commit from being called new while an earlier one is open. The earlier
+// nights may have missed it, so it may be a further symptom of that bug.
+func (k *tracker) doubtRareOnes() {
+	if !slices.ContainsFunc(slices.Concat(k.record.Failures, k.failuresElsewhere()), isEarlier) {
+		return
+	}
+	for _, f := range k.inState(reports.FailureNew) {
+		if f.Culprit == "" && isRare(f) {
+			f.State = reports.FailureFirstSeen
+		}
+	}
+}
+
+// isEarlier reports whether a failure is open, and comes from an earlier night.
+func isEarlier(f *reports.NightFailure) bool { return f.IsOpen() && !f.IsFresh() }
+
 // sampleAll runs variants of the tests that this night has found, until about end. They show how often the failures
 // occur and which of them are one bug.
 func (k *tracker) sampleAll(ctx context.Context, end time.Time) {

@@ -142,7 +142,6 @@ func (k *tracker) goBack(ctx context.Context, f *reports.NightFailure, evidence 
 	if !f.IsFresh() {
 		return
 	}
-	isEarlier := func(other *reports.NightFailure) bool { return other.IsOpen() && !other.IsFresh() }
 	if echo := k.about(f).echo; echo != nil {
 		// Its variants have also shown an earlier failure, so it is a further symptom of that bug.
 		k.about(f).relative = echo

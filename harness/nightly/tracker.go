@@ -194,9 +194,7 @@ func (k *tracker) isFollowedElsewhere(found *reports.NightFailure) bool {
 
 // isOldElsewhere reports whether another test of the same system has a matching open failure from an earlier night.
 func (k *tracker) isOldElsewhere(matches func(*reports.NightFailure) bool) bool {
-	return slices.ContainsFunc(k.failuresElsewhere(), func(f *reports.NightFailure) bool {
-		return f.IsOpen() && !f.IsFresh() && matches(f)
-	})
+	return slices.ContainsFunc(lists.Filter(k.failuresElsewhere(), isEarlier), matches)
 }
 
 // failuresElsewhere returns the failures that the other tests of the same system have published.
