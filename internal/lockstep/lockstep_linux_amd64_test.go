@@ -137,6 +137,7 @@ func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
 		"hour":      "3600000 1800003600 1800003600\n",
 		"timeouts":  "poll 0 0 100\nselect 1 94 150\ncondition 1 200\nbusy 500\n",
 		"signals":   "alarm -1 8 2000\ntimer 7 3000\npaused 1 8000\nresumed 3\nkilled 9\nkilled 15\nkilled 6\n",
+		"signalfd":  "queued 1 128 10 7 1 1000\ntaken 0\nchild 17 3 2000\nraised 1\nother mask 0\nearlier 128 1\n",
 		"large":     "20971520 1\n20971520 1\n",
 		"locks":     "semaphore 100\nlock 300\n",
 		"exec":      "executed\n",

@@ -36,6 +36,7 @@ type process struct {
 	promptMonitorSleeps int
 	lastTimerID         int32
 	lastRead            machineFile
+	signalFiles         []*signalFile
 }
 
 // copyDescriptor returns a copy of one of the process's descriptors, or -1.
@@ -77,6 +78,7 @@ func (s *supervisor) adoptProcess(pid int, parent *process) (_ *thread, err erro
 		p.clocks = parent.clocks
 		p.program = parent.program
 		p.host = parent.host
+		p.signalFiles = slices.Clone(parent.signalFiles)
 	}
 	p.pidfd, err = unix.PidfdOpen(pid, 0)
 	if err != nil {
@@ -291,6 +293,24 @@ func (s *supervisor) attempt(t *thread, argument int, value uint64) bool {
 		return false
 	}
 	t.SetArg(argument, original)
+	t.StoreRegs()
+	return true
+}
+
+// substitute performs another call in place of the call of a thread, which gets its result. It reports whether the
+// thread has stopped at the end of the call.
+func (s *supervisor) substitute(t *thread, call uint64, arguments ...uint64) bool {
+	original := t.Regs
+	t.Regs.Orig_rax = call
+	for i, value := range arguments {
+		t.SetArg(i, value)
+	}
+	t.StoreRegs()
+	if !s.finishCall(t) {
+		return false
+	}
+	original.Rax = t.Regs.Rax
+	t.Regs = original
 	t.StoreRegs()
 	return true
 }

@@ -12,6 +12,7 @@ func bitOf(signal unix.Signal) uint64 { return 1 << (signal - 1) }
 
 // notify makes a thread that waits in a call look for signals.
 func (t *thread) notify() {
+	t.wasSignaled = true
 	if t.handler != nil {
 		t.mayHaveSignal = true
 		t.wake()

@@ -186,12 +186,14 @@ func (s *supervisor) wakeReady() {
 // run lets a thread complete its system call, and continue to its next stop.
 func (s *supervisor) run(t *thread) {
 	t.wakeAt = 0
+	t.updateSignalFiles()
 	if t.handler != nil && !t.handler(s, t) {
 		return
 	}
 	if t.state != stopped || t.process.isDying || s.hasEnded {
 		return
 	}
+	t.updateSignalFiles() // the call may have sent or taken a signal
 	t.endCall()
 	cost := s.fillPage(t.process)
 	if t.usesFUSE { // one answer of a server may wake several threads, which must not continue side by side

@@ -35,6 +35,8 @@ type thread struct {
 	usesFUSE bool
 	// owesStop is true if the supervisor has sent SIGSTOP to the blocked thread, so that it stops when it wakes.
 	owesStop bool
+	// wasSignaled is true if the thread may have a signal for a [signalFile].
+	wasSignaled bool
 	// delayedUntil is the end of a delay that the seed has chosen.
 	delayedUntil int64
 	// idleCalls counts the calls in a row with which the thread has polled for something, without waiting.

@@ -26,14 +26,12 @@ const (
 type timer struct {
 	kind    timerKind
 	process *process
-	// id is the kernel's number of the eventfd for a fileTimer, and the number that the program knows for any other.
-	id int32
-	// descriptor is where the process last had a fileTimer. A copy would keep it in an epoll set after it was closed.
-	descriptor uint64
-	clock      clock
-	event      signalEvent
-	expiry     deadline
-	interval   int64
+	// Only a fileTimer has an eventfd. The id of any other timer is the number that the program knows.
+	eventFile
+	clock    clock
+	event    signalEvent
+	expiry   deadline
+	interval int64
 }
 
 // signalEvent is struct sigevent.
@@ -77,7 +75,7 @@ func (s *supervisor) fire(t *timer, count int64) {
 	case p.isDying:
 		t.expiry = noDeadline
 	case t.kind == fileTimer:
-		if !t.findDescriptor() {
+		if !t.findDescriptor(p) {
 			t.expiry = noDeadline
 			return
 		}
@@ -93,12 +91,7 @@ func (s *supervisor) fire(t *timer, count int64) {
 
 // signalExpiry sends the signal of a timer.
 func (s *supervisor) signalExpiry(t *timer) {
-	const fromTimer = -2 // SI_TIMER
-	info := struct {
-		signal, _, code, _, id, _ int32
-		value                     uint64
-		_                         [96]byte
-	}{signal: t.event.signal, code: fromTimer, id: t.id, value: t.event.value}
+	info := signalInfo{signal: t.event.signal, code: fromTimer, pid: uint32(t.id), value: t.event.value}
 	pid, signal := uintptr(t.process.pid), uintptr(t.event.signal)
 	if t.event.notify != notifyThread {
 		_, _, _ = unix.RawSyscall(unix.SYS_RT_SIGQUEUEINFO, pid, signal, uintptr(unsafe.Pointer(&info)))
@@ -119,50 +112,59 @@ func (p *process) eventFileID(fd uint64) int32 {
 	return int32(id)
 }
 
-// findDescriptor updates the descriptor of a fileTimer, and reports false if the process has closed it.
-func (t *timer) findDescriptor() bool {
-	p := t.process
-	if p.eventFileID(t.descriptor) == t.id {
+// eventFile is an eventfd that a program has got in place of a timerfd or a signalfd.
+type eventFile struct {
+	id int32 // see [process.eventFileID]
+	// descriptor is where a process last had the file. A copy would keep it in an epoll set after it was closed.
+	descriptor uint64
+}
+
+// findDescriptor updates the descriptor, and reports false if the process has closed the file.
+func (f *eventFile) findDescriptor(p *process) bool {
+	if p.eventFileID(f.descriptor) == f.id {
 		return true
 	}
 	entries, _ := os.ReadDir(p.threads[0].Path("fd")) // a process that has ended has none
 	for _, entry := range entries {
-		if fd, err := strconv.ParseUint(entry.Name(), 10, 32); err == nil && p.eventFileID(fd) == t.id {
-			t.descriptor = fd
+		if fd, err := strconv.ParseUint(entry.Name(), 10, 32); err == nil && p.eventFileID(fd) == f.id {
+			f.descriptor = fd
 			return true
 		}
 	}
 	return false
 }
 
-// createEventFile forgets the timer whose number the kernel has reused.
+// createEventFile notices when the kernel reuses the number of an [eventFile].
 func (s *supervisor) createEventFile(t *thread) bool {
-	if len(s.timers) == 0 {
+	if len(s.timers) == 0 && !slices.ContainsFunc(s.processes, func(p *process) bool { return len(p.signalFiles) > 0 }) {
 		return true
 	}
 	if !s.finishCall(t) {
 		return false
 	}
-	s.forgetTimerFile(t.process.eventFileID(uint64(t.Result())))
+	s.adoptEventFile(t)
 	return true
 }
 
-func (s *supervisor) forgetTimerFile(id int32) {
+// adoptEventFile returns the eventfd that a thread has just created, and forgets the closed file that had its number.
+func (s *supervisor) adoptEventFile(t *thread) eventFile {
+	fd := uint64(t.Result())
+	id := t.process.eventFileID(fd)
 	s.timers = slices.DeleteFunc(s.timers, func(t *timer) bool { return t.kind == fileTimer && t.id == id })
+	for _, p := range s.processes {
+		p.signalFiles = slices.DeleteFunc(p.signalFiles, func(file *signalFile) bool { return file.id == id })
+	}
+	return eventFile{id, fd}
 }
 
 func (s *supervisor) createTimerFile(t *thread) bool {
-	clockID := t.Arg(0)
-	t.Regs.Orig_rax = unix.SYS_EVENTFD2 // its second argument has the same flags
-	if !s.attempt(t, 0, 0) {
+	if !s.substitute(t, unix.SYS_EVENTFD2, 0) { // its second argument has the same flags
 		return false
 	}
 	if t.Result() >= 0 {
-		fd := uint64(t.Result())
-		id := t.process.eventFileID(fd)
-		s.forgetTimerFile(id)
+		file := s.adoptEventFile(t)
 		s.timers = append(s.timers, &timer{
-			kind: fileTimer, process: t.process, id: id, descriptor: fd, clock: clockOf(clockID), expiry: noDeadline,
+			kind: fileTimer, process: t.process, eventFile: file, clock: clockOf(t.Arg(0)), expiry: noDeadline,
 		})
 	}
 	return true
@@ -230,7 +232,8 @@ func (s *supervisor) loadSetting(t *thread, of *timer, address uint64, unit int6
 func (s *supervisor) createTimer(t *thread) bool {
 	p := t.process
 	p.lastTimerID++
-	created := &timer{kind: signalTimer, process: p, id: p.lastTimerID, clock: clockOf(t.Arg(0)), expiry: noDeadline}
+	created := &timer{kind: signalTimer, process: p, clock: clockOf(t.Arg(0)), expiry: noDeadline}
+	created.id = p.lastTimerID
 	created.event = signalEvent{value: uint64(created.id), signal: int32(unix.SIGALRM), notify: notifyProcess}
 	if t.Arg(1) != 0 {
 		created.event = tracee.Load[signalEvent](&t.Thread, t.Arg(1))
@@ -267,7 +270,8 @@ func (s *supervisor) useAlarm(t *thread) bool {
 	}
 	found := s.findTimer(alarmTimer, t.process, which)
 	if found == nil {
-		found = &timer{kind: alarmTimer, process: t.process, id: which, expiry: noDeadline}
+		found = &timer{kind: alarmTimer, process: t.process, expiry: noDeadline}
+		found.id = which
 		found.event.signal = int32(unix.SIGALRM)
 		if which != unix.ITIMER_REAL {
 			found.event.notify = notifyNobody // computation takes no time

@@ -43,6 +43,11 @@ func (t *thread) mayBlock() bool {
 }
 
 func (s *supervisor) read(t *thread) bool {
+	if t.process.hasReadySignalFile() {
+		if file := t.process.signalFileOf(t.Arg(0)); file != nil && file.isReady {
+			return s.readSignal(t, file)
+		}
+	}
 	if !t.hasWaited {
 		var name string
 		if t.Call() == unix.SYS_READ || t.Call() == unix.SYS_READV {

@@ -83,6 +83,7 @@ func traps(servesFUSE bool) []trap {
 		on(s.sendSignal, unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_TGKILL, unix.SYS_RT_SIGQUEUEINFO,
 			unix.SYS_RT_TGSIGQUEUEINFO, unix.SYS_PIDFD_SEND_SIGNAL),
 		on(s.awaitSignal, unix.SYS_PAUSE, unix.SYS_RT_SIGSUSPEND, unix.SYS_RT_SIGTIMEDWAIT),
+		on(s.createSignalFile, unix.SYS_SIGNALFD, unix.SYS_SIGNALFD4),
 		on(s.awaitChild, unix.SYS_WAIT4, unix.SYS_WAITID),
 		on(s.execute, unix.SYS_EXECVE, unix.SYS_EXECVEAT),
 		on(s.exitThread, unix.SYS_EXIT),
@@ -96,7 +97,6 @@ func traps(servesFUSE bool) []trap {
 		// These would change the clock of the real machine.
 		on(failWith(unix.EPERM), unix.SYS_CLOCK_SETTIME, unix.SYS_SETTIMEOFDAY, unix.SYS_ADJTIMEX, unix.SYS_CLOCK_ADJTIME),
 		on(unsupported("io_uring_setup", "configure it to use epoll"), unix.SYS_IO_URING_SETUP),
-		on(unsupported("signalfd", "let it use a signal handler or sigwait"), unix.SYS_SIGNALFD, unix.SYS_SIGNALFD4),
 		on(unsupported("semtimedop", "let it use POSIX semaphores"), unix.SYS_SEMTIMEDOP),
 		on(unsupported("mq_open", "let it use a socket or a pipe"), unix.SYS_MQ_OPEN),
 		on(unsupported("ptrace", "start it without a debugger, a tracer or LeakSanitizer"), unix.SYS_PTRACE),

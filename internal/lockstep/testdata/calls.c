@@ -11,11 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/random.h>
 #include <sys/select.h>
+#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
@@ -254,6 +256,35 @@ static void mapped(void) {
   for (int i = 0; i < 2; i++) pthread_join(both[i], NULL);
 }
 
+static void signal_file(void) {
+  sigset_t set;
+  sigemptyset(&set);
+  sigaddset(&set, SIGUSR1);
+  sigaddset(&set, SIGCHLD);
+  sigprocmask(SIG_BLOCK, &set, NULL);
+  int file = signalfd(-1, &set, 0), events = epoll_create1(0);
+  struct epoll_event event = {.events = EPOLLIN};
+  epoll_ctl(events, EPOLL_CTL_ADD, file, &event);
+  pid_t child = fork();
+  if (child == 0) sleep(1), sigqueue(getppid(), SIGUSR1, (union sigval){7}), sleep(1), _exit(3);
+  int ready = epoll_wait(events, &event, 1, 5000);
+  struct signalfd_siginfo info;
+  int size = read(file, &info, sizeof info);
+  printf("queued %d %d %d %d %d %lld\n", ready, size, info.ssi_signo, info.ssi_int, info.ssi_pid == child, ms());
+  printf("taken %d\n", epoll_wait(events, &event, 1, 0));
+  read(file, &info, sizeof info);
+  printf("child %d %d %lld\n", info.ssi_signo, info.ssi_status, ms());
+  raise(SIGUSR1);
+  printf("raised %d\n", epoll_wait(events, &event, 1, 0));
+  sigdelset(&set, SIGUSR1);
+  signalfd(file, &set, 0);
+  printf("other mask %d\n", epoll_wait(events, &event, 1, 100));
+  sigaddset(&set, SIGUSR1);
+  file = signalfd(-1, &set, SFD_NONBLOCK);
+  size = read(file, &info, sizeof info);
+  printf("earlier %d %d\n", size, read(file, &info, sizeof info) == -1 && errno == EAGAIN);
+}
+
 static void uring(void) { syscall(SYS_io_uring_setup, 1, NULL); }
 
 static void fifo(void) {
@@ -274,7 +305,7 @@ int main(int count, char **arguments) {
              {"signals", signals}, {"large", large},           {"locks", locks},   {"exec", exec_in_thread},
              {"clocks", clocks},   {"lag", lag},               {"delays", delays}, {"uring", uring},
              {"fifo", fifo},       {"spin", spin},             {"aio", submit_write}, {"aio-fsync", submit_fsync},
-             {"listeners", listeners}, {"mapped", mapped}};
+             {"listeners", listeners}, {"mapped", mapped}, {"signalfd", signal_file}};
   setvbuf(stdout, NULL, _IOLBF, 0);
   began = now(CLOCK_MONOTONIC);
   for (int i = 0; i < sizeof all / sizeof *all; i++)
