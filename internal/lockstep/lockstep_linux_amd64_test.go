@@ -143,6 +143,7 @@ func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
 		"exec":      "executed\n",
 		"aio":       "1 3 0\n0 3 2000\n",
 		"listeners": "100\nsocket:[10001]\n",
+		"keepalive": "0 1000000\n0 0\n",
 		"clocks":    "child 100 1800086400\nparent 10\n",
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,6 +22,7 @@ var tcpSettings = map[string]string{
 	"ipv4/tcp_max_tw_buckets":        "0",
 	"ipv4/tcp_moderate_rcvbuf":       "0",
 	"ipv4/tcp_no_metrics_save":       "1",
+	"ipv4/tcp_keepalive_time":        "1000000", // seconds
 	"ipv4/tcp_wmem":                  "4096 4194304 4194304",
 	"ipv4/tcp_rmem":                  "4096 4194304 4194304",
 	"ipv4/tcp_congestion_control":    "reno",

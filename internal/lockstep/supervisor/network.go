@@ -247,3 +247,11 @@ func (s *supervisor) listen(t *thread) bool {
 	const longestQueue = 4096
 	return s.attempt(t, 1, longestQueue)
 }
+
+// ignoreTimeout skips the options of TCP that start a timer of the kernel, which runs in real time. For example, Go
+// asks for a keepalive probe after 15 s. If the peer has closed its end, the probe resets the connection, but only in a
+// run that is slow enough.
+func (s *supervisor) ignoreTimeout(t *thread) bool {
+	const level = 1 // the argument
+	return int32(t.Arg(level)) != unix.IPPROTO_TCP || t.answer(0)
+}

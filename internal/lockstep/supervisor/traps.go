@@ -63,6 +63,7 @@ func traps(servesFUSE bool) []trap {
 		on(s.connect, unix.SYS_CONNECT),
 		on(s.namePeer, unix.SYS_GETPEERNAME),
 		on(s.listen, unix.SYS_LISTEN),
+		on(s.ignoreTimeout, unix.SYS_SETSOCKOPT).when(2, unix.BPF_JEQ, unix.TCP_KEEPIDLE, unix.TCP_USER_TIMEOUT),
 		on(s.sleep, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP),
 		on(s.yield, unix.SYS_SCHED_YIELD),
 		on(s.sync, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC, unix.SYS_SYNCFS),

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/aio_abi.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
@@ -285,6 +286,17 @@ static void signal_file(void) {
   printf("earlier %d %d\n", size, read(file, &info, sizeof info) == -1 && errno == EAGAIN);
 }
 
+// The timers of TCP run in real time, so a program must not be able to shorten them.
+static void keepalive(void) {
+  int fd = socket(AF_INET, SOCK_STREAM, 0);
+  for (int i = 0; i < 2; i++) {
+    int option = (int[]){TCP_KEEPIDLE, TCP_USER_TIMEOUT}[i], value = 1;
+    int result = setsockopt(fd, IPPROTO_TCP, option, &value, sizeof value);
+    getsockopt(fd, IPPROTO_TCP, option, &value, &(socklen_t){sizeof value});
+    printf("%d %d\n", result, value);
+  }
+}
+
 static void uring(void) { syscall(SYS_io_uring_setup, 1, NULL); }
 
 static void fifo(void) {
@@ -305,7 +317,7 @@ int main(int count, char **arguments) {
              {"signals", signals}, {"large", large},           {"locks", locks},   {"exec", exec_in_thread},
              {"clocks", clocks},   {"lag", lag},               {"delays", delays}, {"uring", uring},
              {"fifo", fifo},       {"spin", spin},             {"aio", submit_write}, {"aio-fsync", submit_fsync},
-             {"listeners", listeners}, {"mapped", mapped}, {"signalfd", signal_file}};
+             {"listeners", listeners}, {"mapped", mapped}, {"signalfd", signal_file}, {"keepalive", keepalive}};
   setvbuf(stdout, NULL, _IOLBF, 0);
   began = now(CLOCK_MONOTONIC);
   for (int i = 0; i < sizeof all / sizeof *all; i++)
