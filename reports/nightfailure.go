@@ -38,6 +38,10 @@ type NightFailure struct {
 	// Bad is the oldest commit that is known to fail, where the next of its Bisections begins.
 	Bad        string `json:"bad,omitempty" mask:"-"`
 	Bisections int    `json:"bisections,omitempty"`
+	// Variants has what those bisections have run on each commit. The next one adds to them if its test, its symptoms
+	// and its system file still have the checksum VariantsOf.
+	Variants   map[string]VariantCounts `json:"variants,omitempty" mask:"-"`
+	VariantsOf string                   `json:"variantsOf,omitempty" mask:"-"`
 	// Origin says which commit has introduced it, with the evidence, or why that is unknown. Culprit is that commit.
 	Origin  string `json:"origin,omitempty"`
 	Culprit string `json:"culprit,omitempty" mask:"-"`
@@ -51,6 +55,14 @@ type NightFailure struct {
 	// IdleNights is the number of nights in a row in which no repetition of its test was decided.
 	IdleNights int       `json:"idleNights,omitempty"`
 	Test       SavedTest `json:"test" mask:"-"`
+}
+
+// VariantCounts says how the variants of a failed test have ended with one commit. A variant is inconclusive if it has
+// failed in another way, or has decided nothing.
+type VariantCounts struct {
+	Failed       int `json:"failed"`
+	Passed       int `json:"passed"`
+	Inconclusive int `json:"inconclusive,omitempty"`
 }
 
 // FailureState is what a night has found out about a failure.

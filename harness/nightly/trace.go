@@ -3,11 +3,13 @@ package nightly
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	text "github.com/capsize-raft/capsize/internal/base/words"
@@ -81,20 +83,32 @@ func (k *tracker) bisect(ctx context.Context, f *reports.NightFailure, end time.
 	k.say("bisecting since %.12s for up to %s: %s", f.Good, budget, f.Title)
 	defer k.remind("bisecting: " + f.Title)()
 	run := k.job.directoryOf(k.frequentRun(f))
-	if len(f.Symptoms) > 1 {
-		if err := bisect.AddSymptoms(run, wanted(f).Symptoms); err != nil {
-			return nil, err
-		}
+	if question := k.checksumOfQuestion(f); question != f.VariantsOf {
+		f.Variants = nil
+		f.VariantsOf = question
+	}
+	if err := (bisect.Background{Symptoms: wanted(f).Symptoms, Variants: f.Variants}).Save(run); err != nil {
+		return nil, err
 	}
 	return k.job.runBisection(ctx, call{checker: k.job.Checker, plan: k.test.Plan, say: k.relay}, bisect.Options{
 		Run: run, Good: f.Good, Bad: cmp.Or(f.Bad, k.record.Commit), Budget: budget, BuildTime: maxBuildTime,
 	})
 }
 
+// checksumOfQuestion identifies what a bisection of the failure asks about each commit. That a commit has passed one
+// test says little about another, so only the variants of the same question add up.
+func (k *tracker) checksumOfQuestion(f *reports.NightFailure) string {
+	systemFile, _ := files.Checksum(k.test.Plan.SystemFile) // A built-in system has none.
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, f.Test.Plan, f.Test.Schedule, f.Symptoms, systemFile)))
+}
+
 // applyBisection records the answer of a bisection, or its error.
 func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, result *bisect.Result, err error) {
 	if ctx.Err() != nil {
 		return // the next night bisects it
+	}
+	if err == nil {
+		f.Variants = result.Variants
 	}
 	if err == nil && result.Outcome == bisect.Older {
 		k.goBack(ctx, f, reports.Lines(result.String()))
@@ -126,6 +140,7 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 			f.Good)
 	}
 	f.Good = ""
+	f.Variants = nil
 }
 
 // goBack chooses an older good commit, because the present one has the failure too. evidence says how that is known.

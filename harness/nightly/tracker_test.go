@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -168,7 +169,10 @@ func (b *buggy) bisect(_ context.Context, _ call, o bisect.Options) (*bisect.Res
 	b.bisections = append(b.bisections, o)
 	time.Sleep(min(b.bisectionTime, o.Budget))
 	if b.newestSuspect != "" {
-		return &bisect.Result{Outcome: bisect.Range, Commits: []bisect.Commit{{Hash: b.newestSuspect}}}, nil
+		return &bisect.Result{
+			Outcome: bisect.Range, Commits: []bisect.Commit{{Hash: b.newestSuspect}},
+			Variants: map[string]reports.VariantCounts{b.newestSuspect: {Failed: 1, Passed: 50}},
+		}, nil
 	}
 	plan, err := harness.LoadPlan(o.Run.Plan())
 	commit := bisect.Commit{Hash: b.bugs[b.kindBySeed[plan.Seed]], Subject: "change"}
@@ -453,6 +457,26 @@ func TestTheNextNightContinuesABisectionThatHasLeftARange(t *testing.T) {
 			t.Errorf("bisections: %+v", b.bisections)
 		}
 	})
+}
+
+func TestTheVariantsOfTwoNightsAddUpUnlessTheSystemFileHasChanged(t *testing.T) {
+	for addition, want := range map[string]int{"": 50, "# changed\n": 0} {
+		withOneFailure(t, strconv.Itoa(want), func(b *buggy, _ string) {
+			b.bugs["loss"] = b.commit()
+			b.newestSuspect = b.commit()
+			b.night("2 failures: 1 new, 1 still there.")
+			path := filepath.Join(b.dir, "store.yaml")
+			text, err := os.ReadFile(path)
+			b.must(errors.Join(err, os.WriteFile(path, append(text, addition...), 0o644)))
+			b.night("2 failures: 2 still there.")
+			var background bisect.Background
+			run := b.bisections[len(b.bisections)-1].Run
+			b.must(rundir.ReadJSON(filepath.Join(string(run), rundir.FailureFile), &background))
+			if got := background.Variants[b.newestSuspect].Passed; got != want {
+				b.t.Errorf("the second bisection begins with %d passes, want %d", got, want)
+			}
+		})
+	}
 }
 
 func TestAnotherCauseOfAnOldKindIsNewOnlyWithACommitOfItsOwn(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // DefaultBudget is the budget of [Options] that have none.
@@ -69,6 +70,9 @@ type Result struct {
 	// BadFailures counts the variants that the bad commit has failed, and GoodPasses those that the good one has passed.
 	BadFailures int `json:"badFailures,omitempty"`
 	GoodPasses  int `json:"goodPasses,omitempty"`
+	// Variants counts the variants of each commit that was tested with the system file of the run, including those of
+	// the run's [Background].
+	Variants map[string]reports.VariantCounts `json:"variants,omitempty" mask:"-"`
 }
 
 // String returns the evidence and the notes as one sentence, after the guilty commit if there is one.
@@ -179,7 +183,7 @@ func (c *budgetClock) pause() (resume func()) {
 // change of the file may be the cause, so a second search gives each commit its own.
 func bisectWith(ctx context.Context, t *tester, commits *history, o Options) *Result {
 	bounds := limitsOf(o.Budget, t.subject.Timing.WallClock)
-	result := newSearch(commits, t.test, bounds, o.Out).run(ctx)
+	result := newSearch(commits, t.test, bounds, o.Out).runAfter(ctx, t.failure.earlier)
 	if result.Outcome != Older || !t.hasUnusedFile() {
 		return result
 	}

@@ -1,26 +1,31 @@
 package bisect
 
 import (
+	"reflect"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/reports"
 )
 
-func TestAnotherSymptomCountsOnlyIfANightHasJoinedIt(t *testing.T) {
+func TestABackgroundIsReadWithoutItsImpossibleCounts(t *testing.T) {
 	run := harness.Directory(t.TempDir())
-	own := recurrence.Failure{Symptoms: []recurrence.Identity{{Kind: "lost-write"}}}
-	other := recurrence.Identity{Kind: "invariant-I14"}
-	for _, want := range []recurrence.Answer{recurrence.FailsOtherwise, recurrence.Fails} {
-		wanted, err := withFurtherSymptoms(run, own)
-		if got, _ := wanted.Classify(recurrence.Test{Violation: &other}); err != nil || got != want {
-			t.Errorf("got the answer %d (%v), want %d", got, err, want)
-		}
-		if err := AddSymptoms(run, []recurrence.Identity{other}); err != nil {
-			t.Fatal(err)
-		}
+	if got, err := loadBackground(run); err != nil || !reflect.DeepEqual(got, Background{}) {
+		t.Errorf("a run without a background has %+v (%v)", got, err)
+	}
+	saved := Background{
+		Symptoms: []recurrence.Identity{{Kind: "invariant-I14"}},
+		Variants: map[string]reports.VariantCounts{"a": {Failed: 2, Passed: 90}, "b": {Passed: -1}, "c": {Failed: 1 << 30}},
+	}
+	if err := saved.Save(run); err != nil {
+		t.Fatal(err)
+	}
+	want := Background{Symptoms: saved.Symptoms, Variants: map[string]reports.VariantCounts{"a": saved.Variants["a"]}}
+	if got, err := loadBackground(run); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v (%v), want %+v", got, err, want)
 	}
 }
 

@@ -2,9 +2,7 @@ package bisect
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // A failure is the run whose bug is looked for.
@@ -24,6 +23,8 @@ type failure struct {
 	*trial.Outcome
 	// wanted is what a variant must show to count as failed.
 	wanted recurrence.Failure
+	// earlier has the variants that earlier bisections have run on each commit.
+	earlier map[string]reports.VariantCounts
 	// tests has the test of the run. If a search has shrunk it, the test before that follows, because shrinking often
 	// makes a failure rarer.
 	tests []trial.Test
@@ -53,10 +54,13 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	if f.Facts.Command != "" {
 		return nil, refuse("the checker cannot repeat %s: use git bisect with its command, %s", run, f.Facts.Command)
 	}
-	f.wanted, err = withFurtherSymptoms(run, f.Failure())
+	background, err := loadBackground(run)
 	if err != nil {
 		return nil, err
 	}
+	f.wanted = f.Failure()
+	f.wanted.Symptoms = slices.Concat(f.wanted.Symptoms, background.Symptoms)
+	f.earlier = background.Variants
 	f.Test, err = trial.LoadTest(run)
 	if err != nil {
 		return nil, fmt.Errorf("read the test of the run: %w", err)
@@ -78,23 +82,6 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	}
 	return nil, refuse("the run has tested %s, which is not on this machine: run the command in a checkout of that "+
 		"repository", f.checkout)
-}
-
-// AddSymptoms lets the bisections of a run look for all symptoms of its bug. If they looked only for that of the run,
-// the variants with the others would decide nothing.
-func AddSymptoms(run harness.Directory, symptoms []recurrence.Identity) error {
-	return rundir.WriteJSON(filepath.Join(string(run), rundir.FailureFile), recurrence.Failure{Symptoms: symptoms})
-}
-
-// withFurtherSymptoms returns the failure of a run with the symptoms from [AddSymptoms], if there are any.
-func withFurtherSymptoms(run harness.Directory, own recurrence.Failure) (recurrence.Failure, error) {
-	var further recurrence.Failure
-	err := rundir.ReadJSON(filepath.Join(string(run), rundir.FailureFile), &further)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return own, err
-	}
-	own.Symptoms = slices.Concat(own.Symptoms, further.Symptoms)
-	return own, nil
 }
 
 // beforeShrinking returns the test that a search has shrunk to that of a run, if both runs and the record of the search

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -75,6 +76,25 @@ func newSearch(h *history, runner testFunc, l limits, out io.Writer) *search {
 	}
 }
 
+// runAfter is like run, but begins with the variants of earlier bisections, and returns the sum in the result.
+func (s *search) runAfter(ctx context.Context, earlier map[string]reports.VariantCounts) *Result {
+	for commit, counts := range earlier {
+		s.tallies[commit] = &tally{Counts: recurrence.Counts(counts), example: "in an earlier bisection"}
+	}
+	result := s.run(ctx)
+	result.Variants = make(map[string]reports.VariantCounts)
+	for commit, t := range s.tallies {
+		// The reason for skipping a commit may be gone by the next bisection.
+		if t.Decided() > 0 && t.skipped == "" {
+			result.Variants[commit] = reports.VariantCounts(t.Counts)
+		}
+	}
+	if len(earlier) > 0 && result.Outcome == Found {
+		result.Notes = append(result.Notes, "these counts include the variants of earlier bisections")
+	}
+	return result
+}
+
 // run narrows the commits down until nothing is left to learn, or ctx ends.
 func (s *search) run(ctx context.Context) *Result {
 	bad := s.tallyOf(s.history.bad)
@@ -123,9 +143,17 @@ func (s *search) allFailures() (all evidence.Share) {
 // test tests a commit until isDone returns true. It skips a commit that does not build or whose tests decide nothing.
 func (s *search) test(ctx context.Context, commit string, isDone func() bool) {
 	t := s.tallyOf(commit)
-	if t.skipped != "" || isDone() || ctx.Err() != nil {
-		return
+	if t.skipped == "" && !isDone() && ctx.Err() == nil {
+		s.addVariants(ctx, commit, isDone)
 	}
+	if t.hasBug() && !slices.Contains(s.failing, commit) {
+		s.failing = append(s.failing, commit)
+	}
+}
+
+// addVariants runs the tests of a commit that needs more of them, and prints its tally.
+func (s *search) addVariants(ctx context.Context, commit string, isDone func() bool) {
+	t := s.tallyOf(commit)
 	isFutile := func() bool { return t.Inconclusive >= s.limits.inconclusive*(1+t.Decided()) }
 	reported := t.spent
 	err := s.runner(ctx, commit, t, func() bool {
@@ -137,9 +165,6 @@ func (s *search) test(ctx context.Context, commit string, isDone func() bool) {
 	})
 	switch {
 	case t.hasBug():
-		if !slices.Contains(s.failing, commit) {
-			s.failing = append(s.failing, commit)
-		}
 	case ctx.Err() != nil:
 		return
 	case err != nil:

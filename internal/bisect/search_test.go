@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // A behaviour is how the variants of a commit end.
@@ -43,6 +44,13 @@ func linear() *history {
 
 // play bisects commits with numbers as their names. Each test takes 100 ms of the default budget.
 func play(h *history, seed uint64, of func(n int) behaviour) *Result {
+	return playAfter(nil, DefaultBudget, h, seed, of)
+}
+
+// playAfter is like play, but continues earlier bisections with another budget.
+func playAfter(
+	earlier map[string]reports.VariantCounts, budget time.Duration, h *history, seed uint64, of func(n int) behaviour,
+) *Result {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -65,13 +73,13 @@ func play(h *history, seed uint64, of func(n int) behaviour) *Result {
 			}
 			t.spent += 100 * time.Millisecond
 			spent += 100 * time.Millisecond
-			if spent >= DefaultBudget {
+			if spent >= budget {
 				cancel(errBudget)
 			}
 		}
 		return nil
 	}
-	return newSearch(h, runner, limitsOf(DefaultBudget, false), io.Discard).run(ctx)
+	return newSearch(h, runner, limitsOf(budget, false), io.Discard).runAfter(ctx, earlier)
 }
 
 // since returns commits that fail at a rate from the guilty one on.
@@ -108,6 +116,33 @@ func TestNoInnocentCommitIsNamedAtAnyRate(t *testing.T) {
 		t.Logf("rate %v: %d of %d are found", rate, found, bisections)
 		if found < minFound {
 			t.Errorf("rate %v: want at least %d", rate, minFound)
+		}
+	}
+}
+
+func TestShortBisectionsFindARareBugFarMoreOftenIfTheirVariantsAddUp(t *testing.T) {
+	const bisections, nights, rate = 96, 5, 0.04
+	for _, addsUp := range []bool{true, false} {
+		found := 0
+		for seed := range bisections {
+			guilty := 1 + seed%16
+			result := new(Result)
+			for night := 0; night < nights && result.Outcome != Found; night++ {
+				if !addsUp {
+					result.Variants = nil
+				}
+				result = playAfter(result.Variants, time.Minute, linear(), uint64(seed*nights+night), since(guilty, rate))
+				if !slices.Contains(hashes(result), strconv.Itoa(guilty)) {
+					t.Fatalf("seed %d, night %d: commit %d is guilty, but %s", seed, night, guilty, result.Evidence)
+				}
+			}
+			if result.Outcome == Found {
+				found++
+			}
+		}
+		t.Logf("%d of %d are found; the variants add up: %t", found, bisections, addsUp)
+		if addsUp && found < bisections*9/10 || !addsUp && found > bisections/2 {
+			t.Error("want nine in ten if the variants add up, and at most half otherwise")
 		}
 	}
 }

@@ -59,7 +59,7 @@ func (d Directory) Lock() (release func()) {
 }
 
 // FailureFile describes a failure whose test does not tell all of it. A saved regression test has it if the failure
-// needs hooks. A run has it if a night has joined further symptoms to its failure.
+// needs hooks. A run has it if a night has bisected its failure.
 const FailureFile = "failure.json"
 
 // Files in the directory of a node. On its host they are beside the log of the process.
