@@ -1,12 +1,12 @@
-# Two bugs for -nights that need a log of a certain length, so that few variants of a failed test show them. main.go
-# describes the format.
+# Two bugs for -nights that also depend on the clock, so that few variants of a failed test show them. main.go describes
+# the format.
 
-# Replication: a follower panics if the entries that it must replace begin at a multiple of 32.
-conflict-at-boundary-panics:
+# Replication: a follower that must replace entries panics in one millisecond of every 16.
+conflict-rarely-panics:
   system: hashicorp-raft
   file: raft.go
   old: "r.logger.Warn(\"clearing log suffix\", \"from\", entry.Index, \"to\", lastLogIdx)"
-  new: "if entry.Index%32 == 0 {\npanic(\"cannot truncate a whole segment\")\n}"
+  new: "if time.Now().UnixMilli()%16 == 0 {\npanic(\"cannot truncate the log during its rotation\")\n}"
 
 # Elections: a candidate whose log ends at a multiple of 64 records its own vote under the term of its last entry.
 own-vote-at-boundary-has-log-term:
