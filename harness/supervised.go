@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/lockstep"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
+	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -245,6 +246,7 @@ func (p *resolvedPlan) doctorSupervised(ctx context.Context, o RunOptions) (sche
 // runSupervised runs a copy of this executable, and returns an error unless that has completed its task.
 func runSupervised(ctx context.Context, j job.Job) (job.Result, error) {
 	const maxOutput = 2000
+	j.OnProgress = activity.Of(ctx).Note
 	result, err := lockstep.Run(ctx, j)
 	switch {
 	case errors.Is(err, lockstep.ErrUnavailable):

@@ -308,7 +308,7 @@ func (e *Exploration) effort() string {
 	switch {
 	case e.Virtual == 0:
 		return tests + fmt.Sprintf("%.0f %% of their time was for starting, stopping and judging", 100*e.Outside)
-	case e.Parallel == 0:
+	case e.Parallel == 0 || e.Virtual < e.Spent*time.Duration(e.Parallel): // the factor would be rounded to 0 or 1
 		return tests + duration(e.Virtual) + " of virtual time"
 	}
 	return tests + fmt.Sprintf("%s of virtual time, %.0f times real time for each of %s", duration(e.Virtual),

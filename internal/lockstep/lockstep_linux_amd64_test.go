@@ -132,6 +132,17 @@ func TestTheSeedChoosesTheOrderOfThreadsAndTheRandomBytes(t *testing.T) {
 	repeats(t, scenario(t, "randomness"))
 }
 
+func TestAProgramMakesProgressOnlyWhileAllItsThreadsWait(t *testing.T) {
+	for script, want := range map[string]bool{"sleep 2": true, "seq 300000 | cat >/dev/null": false} {
+		j := jobOf(needs(t, "sh"), "-c", script)
+		hasProgressed := false
+		j.OnProgress = func() { hasProgressed = true }
+		if run(t, j); hasProgressed != want {
+			t.Errorf("%s has made progress: %t, want %t", script, hasProgressed, want)
+		}
+	}
+}
+
 func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
 	for name, want := range map[string]string{
 		"hour":      "3600000 1800003600 1800003600\n",

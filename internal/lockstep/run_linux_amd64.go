@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -70,7 +71,7 @@ func Run(ctx context.Context, j job.Job) (job.Result, error) {
 		return job.Result{}, err
 	}
 	var result job.Result
-	err = errors.Join(json.NewEncoder(ours).Encode(j), json.NewDecoder(ours).Decode(&result))
+	err = errors.Join(json.NewEncoder(ours).Encode(j), json.NewDecoder(progressReader{ours, j}).Decode(&result))
 	exit := command.Wait()
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -83,6 +84,23 @@ func Run(ctx context.Context, j job.Job) (job.Result, error) {
 		return result, errors.New(result.Failure)
 	}
 	return result, nil
+}
+
+// progressMark is what the supervisor sends before its result, whenever it has made progress. JSON allows white space.
+const progressMark = "\n"
+
+// progressReader reads the answer of a supervisor, and tells its job of each [progressMark].
+type progressReader struct {
+	answer io.Reader
+	job    job.Job
+}
+
+func (r progressReader) Read(buffer []byte) (int, error) {
+	n, err := r.answer.Read(buffer)
+	if r.job.OnProgress != nil && bytes.HasPrefix(buffer[:n], []byte(progressMark)) {
+		r.job.OnProgress()
+	}
+	return n, err
 }
 
 // serve is the main function of the supervisor.
@@ -100,6 +118,7 @@ func serve(processor string) (status int) {
 		fmt.Fprintln(os.Stderr, "read the job of the supervisor:", err)
 		return 1
 	}
+	j.OnProgress = func() { _, _ = caller.WriteString(progressMark) } // the end of the caller is noticed below
 	var isInterrupted atomic.Bool
 	go func() {
 		<-interrupts

@@ -27,6 +27,9 @@ const (
 	// exchange messages in an endless loop. Lower values would mistake slow tests for stalled ones.
 	virtualStallFactor = 2
 	minVirtualStall    = 10 * time.Second
+	// Supervised tests differ too much in their cost for that rule alone, but their progress can be seen. Such a test
+	// has stalled only if it has also made none for maxSupervisedPause.
+	maxSupervisedPause = 30 * time.Second
 	// maxProof is how long a test that has stalled may continue after the budget, to prove that its cluster is stuck. It
 	// is enough for the default of --serve-within, and for the recovery after it.
 	maxProof = 45 * time.Second
@@ -98,9 +101,13 @@ func (r *runner) wasStopped() bool { return r.subject.Left() > 0 || wait.Closed(
 
 // meterStall returns the context for a test that begins now, and a function that reports whether it has stalled.
 func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasStalled func() bool) {
+	metered, meter := activity.With(ctx)
 	if !r.subject.Timing.WallClock {
 		began := time.Now()
-		return ctx, func() bool {
+		return metered, func() bool {
+			if meter.WasNotedWithin(maxSupervisedPause) {
+				return false
+			}
 			r.ledger.mu.Lock()
 			defer r.ledger.mu.Unlock()
 			// Until another test has ended, there is nothing to compare this one with.
@@ -112,7 +119,6 @@ func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasSt
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
 	limit := max(minStall, stallElections*r.subject.System.Election)
-	metered, meter := activity.With(ctx)
 	return metered, func() bool { return meter.Quiet() > limit }
 }
 

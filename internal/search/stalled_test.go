@@ -125,6 +125,29 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 	}
 }
 
+func TestASlowSupervisedTestIsStuckOnlyIfItsProgressHasEnded(t *testing.T) {
+	const budget = time.Hour
+	for lastProgress, want := range map[time.Duration]bool{budget: false, budget / 2: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := startedSearch("virtual", budget)
+			s.ledger.longestTest = time.Second
+			ctx, expire := context.WithTimeout(t.Context(), budget)
+			defer expire()
+			running, done := s.runner.watchStall(ctx)
+			for ; running.Err() == nil; time.Sleep(maxSupervisedPause / 2) {
+				if time.Since(s.subject.Started) <= lastProgress {
+					activity.Of(running).Note()
+				}
+			}
+			done()
+			took := time.Since(s.subject.Started)
+			if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != want || took < lastProgress {
+				t.Errorf("with progress until %s, the test has ended after %s, and stuck is %t", lastProgress, took, stuck)
+			}
+		})
+	}
+}
+
 func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 	// A test is given up after maxVirtualStall, but not before it has taken twice as long as the longest other one.
 	for longest, want := range map[time.Duration]time.Duration{time.Second: maxVirtualStall, time.Hour: 2 * time.Hour} {

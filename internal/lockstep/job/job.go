@@ -29,6 +29,9 @@ type Job struct {
 	Trace string
 	// Inspection, if not nil, ends the run early.
 	Inspection *Inspection
+	// OnProgress, if not nil, is called whenever the clock has skipped about a tenth of a second, because all threads
+	// were waiting. It is not called while the programs keep each other busy, as with an endless flood of messages.
+	OnProgress func() `json:"-"`
 }
 
 // Inspection hands processes to a debugger.

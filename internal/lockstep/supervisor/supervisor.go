@@ -52,6 +52,8 @@ type supervisor struct {
 	isInterrupted *atomic.Bool
 
 	now int64
+	// skipped is the time for which all threads have waited since the job was last told of progress.
+	skipped int64
 	// epoch is what the wall clock shows more than the monotonic one.
 	epoch int64
 	// order chooses threads and durations, and entropy the random bytes of the programs.
@@ -157,10 +159,21 @@ func (s *supervisor) choose() *thread {
 		case earliest == never:
 			s.giveUp(errors.New("every thread waits, and none of them has a timeout"))
 		default:
-			s.now = earliest
+			s.skipTo(earliest)
 		}
 	}
 	return nil
+}
+
+// skipTo advances the clock while all threads wait.
+func (s *supervisor) skipTo(deadline int64) {
+	const progressInterval = int64(100 * time.Millisecond)
+	s.skipped += deadline - s.now
+	s.now = deadline
+	if s.skipped >= progressInterval {
+		s.skipped = 0
+		s.job.OnProgress()
+	}
 }
 
 // wakeReady asks the kernel which of the descriptors that threads wait for are ready.

@@ -1,5 +1,6 @@
-// Package activity lets the caller of a real run see for how long no update has succeeded. The caller gets a [Meter]
-// from [With], and the run finds it in its context.
+// Package activity lets the caller of a run see for how long it has made no progress. In a real run that is an update
+// which succeeds, and in a supervised one it is virtual time which passes. The caller gets a [Meter] from [With], and
+// the run finds it in its context.
 package activity
 
 import (
@@ -8,7 +9,7 @@ import (
 	"time"
 )
 
-// Meter has the time of the last update. It is safe for concurrent use.
+// Meter has the time of the last progress. It is safe for concurrent use.
 type Meter struct{ last atomic.Pointer[time.Time] }
 
 type key struct{}
@@ -25,7 +26,7 @@ func Of(ctx context.Context) *Meter {
 	return m
 }
 
-// Note records that the clients have begun, or that an update has succeeded. It does nothing if m is nil.
+// Note records that the run has begun its test, or has made progress. It does nothing if m is nil.
 func (m *Meter) Note() {
 	if m != nil {
 		m.last.Store(new(time.Now()))
@@ -40,3 +41,6 @@ func (m *Meter) Quiet() time.Duration {
 	}
 	return time.Since(*last)
 }
+
+// WasNotedWithin reports whether [Meter.Note] was called during the last d.
+func (m *Meter) WasNotedWithin(d time.Duration) bool { return m.last.Load() != nil && m.Quiet() <= d }
