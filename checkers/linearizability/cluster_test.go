@@ -78,3 +78,14 @@ func TestADivergedReplicaIsTheNodeThatLacksTheValueInTheEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestSeveralNodesAreNotBlamedForLackingAWriteThatWasNeverAcknowledged(t *testing.T) {
+	const reads = "p2 n3 read\np2 ok 2\np3 n1 read\np3 ok 1\np4 n2 read\np4 ok 1\n"
+	for result, want := range map[string]string{"ok": " on n1 and n2", "info": " of key k17"} {
+		history := script(t, "p1 n1 write 1\np1 ok\np1 n1 write 2\np1 "+result+"\n"+reads+"wait\n"+reads)
+		f := checkers.Conflicts(ofRegisters().Check(t.Context(), &checkers.Run{History: history}))[0].Finding()
+		if f.Name != "Diverged replica" || f.Place != want {
+			t.Errorf("the write ends as %s: got %s%s, want a diverged replica%s", result, f.Name, f.Place, want)
+		}
+	}
+}

@@ -60,9 +60,15 @@ func (v Violation) symptom() Symptom {
 		s.RunKind = "lost-element"
 		suspects = v.Core[:1] // It was lost at some time after it was added.
 	}
+	nodes := NodesOf(suspects)
+	isIndeterminate := func(op histories.Operation) bool { return op.Type == histories.Info }
+	if len(v.Lacking) > 1 && slices.ContainsFunc(v.Core, isIndeterminate) {
+		// Several nodes lack a write that may never have been committed, so the node that has it may be the wrong one.
+		nodes = nil
+	}
 	// A title with more than two nodes would tell nothing, and a write that is applied twice is so on every node.
-	switch nodes := NodesOf(suspects); {
-	case len(v.Lacking) > 0:
+	switch {
+	case len(v.Lacking) > 0 && len(nodes) > 0:
 		s.Suspects = nodes
 		s.Place = " on " + lists.And(nodes)
 	case v.Anomaly != AppliedTwice && (len(nodes) == 1 || len(nodes) == 2):
