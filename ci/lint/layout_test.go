@@ -39,7 +39,7 @@ var mayImport = map[string][]string{
 	"internal/lockstep":        {},
 	"harness":                  {"internal/lockstep", "internal/bisect", "internal/deploy", "internal/virtual", "simulation/reference", "internal/search", "internal/foreign", "internal/publish", "internal/run", "internal/script", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
 	"internal/deploy":          {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
-	"internal/bisect":          {"harness", "internal/search", "internal/deploy", "internal/publish", "internal/run", "systems/command", "clusters/scratch"},
+	"internal/bisect":          {"harness", "internal/search", "internal/deploy", "internal/publish", "internal/run", "reports", "systems/command", "clusters/scratch"},
 	"internal/lab":             {"internal/deploy/build", "internal/publish", "internal/run/rundir", "internal/script", "internal/search/subtests", "internal/search/tally", "reports", "clusters/scratch"},
 	"internal/search/subtests": {"internal/run/rundir", "internal/script/checklist", "internal/search/tally"},
 	"internal/draft":           {"systems/command"},
