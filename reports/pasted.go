@@ -20,7 +20,7 @@ const (
 	operand = `(?:` + singleQuoted + `|[A-Z]{3}|[^\s/.=@]*[/.=@]\S)(?:` + shellWord + `)?`
 	program = `'[^'\n]*/checker'|(?:(?:go run )?\S*/)?checker|git|go|docker|kubectl|sudo|sysctl|chmod`
 	command = `(?:apt-get install(?: [a-z][\w.+-]*)+|(?:` + program + `) (?:` + flagWithValue + `|[a-z+]\S*))` +
-		`(?: (?:` + flagWithValue + `|` + operand + `))*`
+		`(?: (?:` + flagWithValue + `|` + operand + `|--))*`
 
 	// The patterns of YAML in flow style allow three levels of brackets.
 	flowText   = singleQuoted + `|[^\[\]{}\n]`

@@ -15,6 +15,7 @@ var textsForPasting = []string{
 	"'/my tools/checker' run --config 'my runs/plan.yaml' --debug",
 	"go run example.org/cmd/checker simulate --config runs/1/plan.yaml",
 	"go install example.org/cmd/dlv@latest",
+	"checker lab /home/6.5840/src/raft -- -run TestCapsizeSearch",
 	"git fetch --unshallow",
 	"apt-get install iproute2 util-linux",
 	"--system mine.yaml",

@@ -293,6 +293,26 @@ func TestSeedsThatAreNotFinishedAreReported(t *testing.T) {
 	}
 }
 
+func TestOnlyASeedThatTheTallyLacksCountsAsAborted(t *testing.T) {
+	crashed := decision{Checker: ended}
+	for name, c := range map[string]struct {
+		last           message
+		tests, decided int
+	}{
+		"a crash":             {message{Seed: 1, Failure: "panic", decision: crashed}, 1, 1},
+		"a hang":              {message{Seed: 1, Failure: "hang"}, 1, 0},
+		"a violation":         {message{Seed: 1, Failure: "stale read", Done: true}, 0, 0},
+		"the end of the time": {message{Seed: 1}, 0, 0},
+		"no simulator":        {message{Failure: "not started"}, 0, 0},
+	} {
+		s := &searching{}
+		s.countAborted(c.last)
+		if s.result.Tests != c.tests || s.result.Decided != c.decided {
+			t.Errorf("%s counts as %d tests, of which %d are decided", name, s.result.Tests, s.result.Decided)
+		}
+	}
+}
+
 func TestAPanicComesBeforeTheLogAndAllOutputIsSaved(t *testing.T) {
 	out := behave(t, os.Args[0], "panic", false, `exit status 2\s+panic: the cause.*heartbeat 99`)
 	found := regexp.MustCompile(`output: (\S+)`).FindStringSubmatch(out)

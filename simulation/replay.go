@@ -29,6 +29,7 @@ func (s *searching) repeat(seed uint64, start func(*Node) (Server, error)) {
 		switch {
 		case m.Failure != "":
 			s.count(m)
+			s.countAborted(m)
 			defer s.publish()
 			s.t.Fatalf("try %d: %s", try, s.explain(m))
 		case !m.Done:

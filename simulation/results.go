@@ -24,12 +24,24 @@ func (p *Plan) publish(t *testing.T, result subtests.Result) {
 
 // publish prints the result of the search, with the counts of its seeds.
 func (s *searching) publish() {
-	s.result.Tests = s.tally.Tests()
-	s.result.Decided = s.tally.Count(tally.Passed) + s.tally.Count(tally.Violation)
+	s.result.Tests += s.tally.Tests()
+	s.result.Decided += s.tally.Count(tally.Passed) + s.tally.Count(tally.Violation)
 	s.result.Virtual = s.virtual
 	s.result.Warnings = s.tally.Warnings()
 	s.result.Caveats = s.tally.Caveats()
 	s.plan.publish(s.t, s.result)
+}
+
+// countAborted counts a seed for [searching.result] if it has crashed or hangs, because the tally has only the seeds
+// that were finished.
+func (s *searching) countAborted(m message) {
+	if m.Failure == "" || m.Done || m.Seed == 0 {
+		return
+	}
+	s.result.Tests++
+	if m.Checker == ended {
+		s.result.Decided++
+	}
 }
 
 // failureOf returns the failure of a seed for [searching.result].

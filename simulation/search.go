@@ -96,6 +96,7 @@ func (s *searching) all() {
 	s.t.Helper()
 	defer s.publish()
 	failure := s.withinBudget(s.plan)
+	s.countAborted(failure)
 	if s.plan.checksSetup {
 		s.finishSetup(failure)
 		return

@@ -97,7 +97,7 @@ func TestALabEndsWithItsVerdictAndEachDistinctFailure(t *testing.T) {
 		incomplete string
 		want       []string
 	}{
-		"all held":                   {[]subtests.Result{held}, "", []string{"\nVALID  1 rule: 1 held"}},
+		"all held":                   {[]subtests.Result{held}, "", []string{"\nVALID  1 rule: 1 held", "-- -run TestCapsizeSearch"}},
 		"too few held":               {[]subtests.Result{held, missed}, "", []string{"\nUNKNOWN  Too few rules"}},
 		"only the setup ran":         {[]subtests.Result{{Tests: 1}}, "", []string{"\nUNKNOWN  No rule was tested"}},
 		"an interruption":            {[]subtests.Result{held}, "it was interrupted", []string{"\nUNKNOWN  The test is incomplete"}},

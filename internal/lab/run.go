@@ -84,7 +84,7 @@ func (l *Lab) testCommand(flags []string) (child.Command, error) {
 		Dir: l.buildDir, Env: append(os.Environ(), l.variables()...), Stop: os.Interrupt, Grace: grace,
 	}
 	if !hasFlag(flags, "json") {
-		command.Env = append(command.Env, subtests.CommandVariable+"="+self.Command()+" lab "+words.Shell(l.dir)+" --")
+		command.Env = append(command.Env, subtests.CommandVariable+"="+l.command())
 	}
 	if l.hooks != nil {
 		flag, err := l.hooks.Flag()
@@ -99,6 +99,9 @@ func (l *Lab) testCommand(flags []string) (child.Command, error) {
 	command.Args = append(command.Args, flags...)
 	return command, nil
 }
+
+// command returns the command that tests the lab, up to the flags of go test.
+func (l *Lab) command() string { return self.Command() + " lab " + words.Shell(l.dir) + " --" }
 
 func hasFlag(flags []string, name string) bool {
 	return slices.ContainsFunc(flags, func(flag string) bool {

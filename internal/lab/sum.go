@@ -178,6 +178,9 @@ func (s *sum) conclude(incomplete string) *reports.Exploration {
 	e.OnlyRules = len(e.Rules) > 0
 	if e.OnlyRules && verdict.Status != rundir.StatusValid {
 		e.Notes = append(e.Notes, s.count.String())
+	} else if e.OnlyRules {
+		search := s.lab.command() + " -run TestCapsizeSearch"
+		e.Notes = append(e.Notes, "Random tests can find bugs that the rules miss: "+search)
 	}
 	e.Verdict = verdict.Status.String()
 	e.Status = int(verdict.Status)

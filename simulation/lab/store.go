@@ -151,8 +151,9 @@ func (s *store) install(m applyMessage) {
 
 func (s *store) apply(m applyMessage) {
 	if m.CommandIndex != s.Applied+1 {
-		panic(fmt.Sprintf("lab: the Raft of %s has sent index %d to applyCh after index %d", s.node.Name, m.CommandIndex,
-			s.Applied))
+		panic(fmt.Sprintf("lab: the Raft of %s has sent index %d to applyCh after index %d\n"+
+			"Entries and snapshots must arrive in order, so check whether two goroutines send to applyCh. "+
+			"The stack below is that of the receiver.", s.node.Name, m.CommandIndex, s.Applied))
 	}
 	c, _ := m.Command.(command) // a leader may append an entry of its own
 	s.node.Applied(uint64(m.CommandIndex), []byte(c.ID))
