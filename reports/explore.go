@@ -276,8 +276,7 @@ func (e *Exploration) covered() []Field {
 			{"clients", fmt.Sprintf("%s succeeded, on %s nodes; tests by workload: %s", plural(c.Operations, "operation"),
 				strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Nodes), "[]"), " ", ", "), byCount(c.Workloads))},
 			{"faults", fmt.Sprintf("%s; %d began at a log line or a role change", byCount(c.Faults), c.Triggered)},
-			{"events", fmt.Sprintf("observed %s, %s about snapshots, %s of log lines", plural(c.Elections, "election"),
-				plural(c.Snapshots, "log line"), plural(c.Templates, "kind"))},
+			{"events", c.events()},
 			{"states", "distinct states of the cluster after each quarter of the time: " + strings.Join(growth, ", ")},
 		}...)
 	}
@@ -302,16 +301,28 @@ func (e *Exploration) covered() []Field {
 	return append(fields, Field{"seed", strings.TrimSpace(fmt.Sprint(e.Seed, " ", e.Shard))})
 }
 
+// events returns what the statuses and logs have shown. If they name no leader, the number of elections is unknown.
+func (c Coverage) events() string {
+	logs := fmt.Sprintf("%s about snapshots, %s of log lines", plural(c.Snapshots, "log line"),
+		plural(c.Templates, "kind"))
+	if c.Elections == 0 {
+		return "observed " + logs + "; no status or log line has named a leader"
+	}
+	return "observed " + plural(c.Elections, "election") + ", " + logs
+}
+
 // effort returns how many tests ran, and where their time went.
 func (e *Exploration) effort() string {
-	tests := fmt.Sprintf("%d in %s, %d decided; ", e.Tests, duration(e.Spent), e.Decided)
+	tests := fmt.Sprintf("%d in %s, %d decided", e.Tests, duration(e.Spent), e.Decided)
 	switch {
+	case e.Virtual == 0 && e.Outside == 0: // No test has recorded its times.
+		return tests
 	case e.Virtual == 0:
-		return tests + fmt.Sprintf("%.0f %% of their time was for starting, stopping and judging", 100*e.Outside)
+		return tests + fmt.Sprintf("; %.0f %% of their time was for starting, stopping and judging", 100*e.Outside)
 	case e.Parallel == 0 || e.Virtual < e.Spent*time.Duration(e.Parallel): // the factor would be rounded to 0 or 1
-		return tests + duration(e.Virtual) + " of virtual time"
+		return tests + "; " + duration(e.Virtual) + " of virtual time"
 	}
-	return tests + fmt.Sprintf("%s of virtual time, %.0f times real time for each of %s", duration(e.Virtual),
+	return tests + fmt.Sprintf("; %s of virtual time, %.0f times real time for each of %s", duration(e.Virtual),
 		e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "simulator"))
 }
 

@@ -93,6 +93,15 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 	}
 }
 
+func TestASearchCountsElectionsOnlyIfItCanSeeThem(t *testing.T) {
+	if got := (Coverage{Elections: 3}).events(); !strings.HasPrefix(got, "observed 3 elections, ") {
+		t.Errorf("with elections: %s", got)
+	}
+	if got := (Coverage{}).events(); strings.Contains(got, "election") || !strings.Contains(got, "has named a leader") {
+		t.Errorf("without elections: %s", got)
+	}
+}
+
 func TestASearchPrintsTheLikelyCauseOfAFailure(t *testing.T) {
 	run := crashedRun(t, true)
 	var text strings.Builder

@@ -121,7 +121,7 @@ func (e *Exploration) facts() []Field {
 	return append(facts, []Field{
 		{"successful operations", grouped(c.Operations)},
 		{"faults", grouped(c.FaultCount())},
-		{"elections", grouped(c.Elections)},
+		{"observed elections", grouped(c.Elections)},
 		{"cluster sizes", cmp.Or(lists.Join(c.Nodes, ", ", grouped), "none")},
 	}...)
 }

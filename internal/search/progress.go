@@ -58,13 +58,12 @@ func (l *ledger) progressLine() string {
 	if l.result.Calibration == nil && l.hasCalibration {
 		return line + "calibrating"
 	}
-	return line + strings.Join([]string{
-		reports.Plural(l.tally.Tests(), "test"),
-		reports.Plural(l.coverage.FaultCount(), "fault"),
-		reports.Plural(l.coverage.Elections, "election"),
-		reports.Plural(l.coverage.States, "state"),
-		reports.Plural(len(l.result.Failures), "failure"),
-	}, ", ")
+	counts := []string{reports.Plural(l.tally.Tests(), "test"), reports.Plural(l.coverage.FaultCount(), "fault")}
+	if l.coverage.Elections > 0 { // Otherwise the system may just not report its leaders.
+		counts = append(counts, reports.Plural(l.coverage.Elections, "election"))
+	}
+	counts = append(counts, reports.Plural(l.coverage.States, "state"), reports.Plural(len(l.result.Failures), "failure"))
+	return line + strings.Join(counts, ", ")
 }
 
 // inSeconds formats a duration for a message. Below two minutes it gives whole seconds, and from there on it is like
