@@ -26,6 +26,10 @@ func TestAdviceNeedsMoreThanAnEventThatWasNearInTime(t *testing.T) {
 		"a paused leader": {
 			"100 leads n3 2; 200 pause n3 940; 700 acknowledges n2 1 720; " + n3Misses, "outlast a pause", ownTerm,
 		},
+		"a leader that is paused while another answers": {
+			"100 leads n3 2; 200 pause n3 940; 700 acknowledges n2 1 720; " + n3Misses,
+			"n3 was paused at the time of the answer of n2", ownTerm,
+		},
 		"a paused follower": {
 			"100 follows n3 1; 200 pause n3 940; 700 acknowledges n1 1 720; " + n3Misses,
 			"The last status of n3 before 0.950 s was follower", "lease",

@@ -83,7 +83,7 @@
 - check: internal/run/timeline.StopWhen
   shows: A fault had paused or ended the process at that record.
   phrases: [Another node than, A reply to a request that was sent before, "stopped arrives, and",
-    "likely: a paused leader does not notice that it is replaced", was paused during the earlier answer]
+    "likely: a paused leader does not notice that it is replaced", was paused at the time of the answer of]
 - check: internal/run/verdict.onlyVoterAt
   shows: Each other node had lost its vote by a change that had taken effect.
   phrases: [is the only voter]
