@@ -95,7 +95,7 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 	}
 	record := r.plan.startRecord()
 	record.Explain(r.failedStart.Failure, r.limits, func(setup trials.Setup) (trials.Result, bool) {
-		r.progress.Say("the first start has failed, so the cluster is started %s", setup)
+		r.progress.Say("the first start has failed; to find the cause, the cluster is started %s", setup)
 		return r.try(ctx, setup)
 	})
 	if record.Limits().Exceeds(r.limits) {

@@ -67,8 +67,8 @@ func (k *tracker) traceOne(ctx context.Context, f *reports.NightFailure, end tim
 		case f.Good == k.record.Commit:
 			k.goBack(ctx, f, fmt.Sprintf("commit %.12s has the bug", f.Good))
 		case time.Until(end) < minTraceTime:
-			f.Origin = fmt.Sprintf("no time was left to bisect %.12s..%.12s, so the next night does that", f.Good,
-				cmp.Or(f.Bad, k.record.Commit))
+			f.Origin = fmt.Sprintf("no time was left to bisect %.12s..%.12s, so the next night that sees it does that",
+				f.Good, cmp.Or(f.Bad, k.record.Commit))
 			return
 		default:
 			result, err := k.bisect(ctx, f, end)

@@ -134,7 +134,7 @@ func (s *search) rangeOfSuspects(ctx context.Context) *Result {
 	suspects := s.history.suspects(last, isCleared)
 	before := s.history.parentsOf(suspects)
 
-	reason := "the failure is too rare for this budget"
+	reason := "too few variants fit into this budget"
 	isSkipped := func(commit string) bool { return s.tallyOf(commit).skipped != "" }
 	if ctx.Err() != nil {
 		reason = whyEnded(ctx)
