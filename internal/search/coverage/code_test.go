@@ -42,7 +42,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 	onlyStep := coverageAfter([]int{firstBlockOfStep}, []int{secondBlockOfStep})
 	// These words surround the line about the code in the report. A case includes them to show that nothing more is
 	// printed there.
-	const wordBefore, wordAfter = "judging", "seed"
+	const wordBefore, wordAfter = "decided", "seed"
 	for name, c := range map[string]struct {
 		coverage reports.Coverage
 		want     string
