@@ -311,9 +311,14 @@ func (c Coverage) events() string {
 	return "observed " + plural(c.Elections, "election") + ", " + logs
 }
 
+// testCounts returns how many tests ran in what time, and how many of them were decided.
+func (e *Exploration) testCounts() string {
+	return fmt.Sprintf("%d in %s, %d decided", e.Tests, duration(e.Spent), e.Decided)
+}
+
 // effort returns how many tests ran, and where their time went.
 func (e *Exploration) effort() string {
-	tests := fmt.Sprintf("%d in %s, %d decided", e.Tests, duration(e.Spent), e.Decided)
+	tests := e.testCounts()
 	switch {
 	case e.Virtual == 0 && e.Outside == 0: // No test has recorded its times.
 		return tests

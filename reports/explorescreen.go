@@ -48,7 +48,7 @@ func (e *Exploration) screen(colour bool) string {
 
 // essentialItems returns what was tested, and one item for all known findings.
 func (e *Exploration) essentialItems() []Field {
-	tests := fmt.Sprintf("%d in %s, %d decided; ", e.Tests, duration(e.Spent), e.Decided)
+	tests := e.testCounts() + "; "
 	if e.Virtual > 0 {
 		tests += duration(e.Virtual) + " of virtual time; "
 	}

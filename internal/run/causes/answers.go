@@ -220,8 +220,8 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 			c.Certainty = "likely: a paused leader does not notice that it is replaced"
 			c.LookAt += ", and whether that lease can outlast a pause"
 			paused, _ := stop.Records()
-			missed := statement.New(paused, op.Node, "was paused at the time of the answer of "+checkers.NodeOf(w.Shown))
-			return c.saying(missedWrite(w), missed)
+			wasPaused := statement.New(paused, op.Node, "was paused at the time of the answer of "+checkers.NodeOf(w.Shown))
+			return c.saying(missedWrite(w), wasPaused)
 		}
 	}
 	if successor, found := r.successorOf(op); found {
