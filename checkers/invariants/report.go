@@ -84,6 +84,8 @@ type Violation struct {
 	// Node and At, a time of the run, locate a violation without events, which polls of the node's status revealed.
 	Node string        `json:"node,omitempty"`
 	At   time.Duration `json:"at,omitempty"`
+	// Commit is the commit index of such a status, if the log in the same status ends before it.
+	Commit uint64 `json:"commit,omitempty"`
 	// Group is the Raft group, if the nodes have several.
 	Group string `json:"group,omitempty"`
 }

@@ -1,6 +1,10 @@
 package check
 
-import "github.com/capsize-raft/capsize/checkers/invariants"
+import (
+	"cmp"
+
+	"github.com/capsize-raft/capsize/checkers/invariants"
+)
 
 // raftPart is the part of an implementation that keeps a rule of Raft, with the title for a violation of that rule.
 type raftPart struct {
@@ -45,6 +49,16 @@ var partsByInvariant = map[invariants.Invariant]raftPart{
 		"how the index of a read is chosen and confirmed, and when it is served", "reads"),
 	invariants.ReplicationView: titled("Wrong match index",
 		"which answers change the leader's match index of a follower", "log"),
+}
+
+// titleOf returns the title of a violation. A commit index that falls, or that lies beyond the log, does not show that
+// the log has changed.
+func titleOf(v invariants.Violation) string {
+	isLoneCommit := len(v.Events) == 1 && v.Events[0].Kind == invariants.Commit
+	if v.Invariant == invariants.CommitSafety && (isLoneCommit || v.Commit > 0) {
+		return "Wrong commit index"
+	}
+	return cmp.Or(partsByInvariant[v.Invariant].title, v.Name)
 }
 
 // These are the names of the checkers that the findings or the excuses treat in a special way.

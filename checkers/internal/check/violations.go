@@ -261,7 +261,7 @@ func (e *InvariantsEvidence) findings(run *Run) []Finding {
 
 func (e *InvariantsEvidence) symptom(v invariants.Violation, wall *WallClock) Symptom {
 	s := Symptom{
-		Name: cmp.Or(partsByInvariant[v.Invariant].title, v.Name), RunKind: v.Invariant.Kind(),
+		Name: titleOf(v), RunKind: v.Invariant.Kind(),
 		Certainty: "proven by the nodes' traces", IsTraced: len(e.Nodes) > 0, Invariant: &v,
 	}
 	if len(e.Untraced) > 0 && !s.IsTraced {

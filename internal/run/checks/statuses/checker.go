@@ -47,9 +47,10 @@ func (Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	}
 	// An invariant that only a later release knows is reported without its name.
 	invariant, _ := Suspected(run.History)
+	commit, _ := confirmed.Value.Int()
 	v := invariants.Violation{
 		Invariant: invariant, Name: invariant.Name(), Explanation: confirmed.Error + ".", Node: confirmed.Node,
-		At: confirmed.Since,
+		At: confirmed.Since, Commit: uint64(commit),
 	}
 	return checkers.Result{
 		Verdict: checkers.Invalid, Summary: fmt.Sprintf("%s, %s: %s", v.Invariant, v.Name, v.Explanation),
@@ -135,7 +136,7 @@ func (c Checker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
 
 // These are the values of F in the events that [Checker] reads.
 const (
-	// suspicionEvent is a confirmed [suspicion]. Key is its invariant, and Error its text.
+	// suspicionEvent is a confirmed [suspicion]. Key is its invariant, Error its text, and Value its Commit.
 	suspicionEvent = "suspicion"
 	// witnessEvent names a node whose statuses have confirmed it.
 	witnessEvent = "suspicion-witness"
@@ -162,6 +163,9 @@ const (
 func (s *suspicion) Events() []histories.Event {
 	events := []histories.Event{
 		{F: suspicionEvent, Key: s.Invariant.String(), Node: s.Node, Since: s.Since, Error: s.Text},
+	}
+	if s.Commit > 0 {
+		events[0].Value = histories.Int(int64(s.Commit))
 	}
 	for _, node := range s.Witnesses {
 		events = append(events, histories.Event{F: witnessEvent, Node: node})

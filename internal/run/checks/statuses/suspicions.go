@@ -20,6 +20,8 @@ type suspicion struct {
 	// Text describes the violation in a sentence without a full stop.
 	Text  string
 	State suspicionState
+	// Commit is the commit index of a status whose own log ends before it, and otherwise 0.
+	Commit uint64
 	// Witnesses are the nodes whose statuses have most recently supported the suspicion.
 	Witnesses []string
 
@@ -122,12 +124,19 @@ func (w *watcher) droppedEntry(n *node) *suspicion {
 	if witnesses() == nil {
 		return nil
 	}
-	return &suspicion{
+	s := &suspicion{
 		Invariant: invariants.CommitSafety, Node: n.name, Since: n.keptAt,
 		Text: fmt.Sprintf("%s reported entry %d as committed at %s, but from %s on the same process reported a log that "+
 			"ends at entry %d", n.name, kept, checkers.Clock(n.keptAt), checkers.Clock(n.answered), n.end()),
 		witnesses: witnesses, answers: confirmationAnswers, duration: ConfirmationTime,
 	}
+	// A status that contradicts itself does not show which of its indexes is wrong, so the log may still have the entry.
+	if n.status.Commit > n.end() {
+		s.Commit = n.status.Commit
+		s.Text = fmt.Sprintf("%s reported the commit index %d at %s, but in the same status a log that ends at entry %d",
+			n.name, n.status.Commit, checkers.Clock(n.answered), n.end())
+	}
+	return s
 }
 
 // commitWithoutQuorum suspects the latest commit of an entry that half of the voters have lacked since.

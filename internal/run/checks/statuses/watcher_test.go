@@ -5,8 +5,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 )
 
@@ -277,6 +279,26 @@ func TestTheListsDecideWhoVotesInASystemThatManagesItsMembers(t *testing.T) {
 		s.commit("n1", "n2")
 		if got := s.confirmed(); got != want || s.Seen.hasVoters != (voters != "") {
 			t.Errorf("with the voters %q: %s is confirmed, after %+v", voters, got, s.Seen)
+		}
+	}
+}
+
+func TestACommitIndexBeyondTheLogIsNotCalledADroppedEntry(t *testing.T) {
+	for commit, want := range map[uint64]string{
+		8:  "Committed log changed: I8, commit safety: n2 reported entry 10 as committed at 0.001 s, but from 1.001 s on",
+		12: "Wrong commit index: I8, commit safety: n2 reported the commit index 12 at 1.001 s, but in the same status",
+	} {
+		s := newStory(fourNodes())
+		s.statuses["n2"].Last = 8
+		s.statuses["n2"].Commit = commit
+		s.confirmed()
+		run := &checkers.Run{History: append(s.ended[0].Events(), s.Seen.Events(nil)...)}
+		for i := range run.History {
+			run.History[i].Process = histories.Observer
+		}
+		f := evidence.FirstFinding(run, new(Checker{}.Check(t.Context(), run)))
+		if got := f.Name + ": " + f.Text; !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
