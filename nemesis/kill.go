@@ -103,9 +103,10 @@ func (rollingRestart) Inject(ctx context.Context, i *Injector, p Planned) (Proof
 	return i.end(ctx, p, p.Params["signal"])
 }
 
-// Sustain restarts one target after the other.
+// Sustain restarts one target after the other. It has no effect if other steps keep each of them down at its turn.
 func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	restarts := 0
+	hasEndedAny := false
 	result := func() []string { return []string{fmt.Sprintf("%d restarts, one after the other", restarts)} }
 	for turn := 0; ; turn++ {
 		node := p.Nodes[turn%len(p.Nodes)]
@@ -114,6 +115,7 @@ func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]st
 		if turn > 0 {
 			_, err = i.processes.EndTogether(uncut, node, p.ID, p.Params["signal"])
 		}
+		hasEndedAny = hasEndedAny || i.processes.DownBy(node) == p.ID
 		if err == nil && control.Sleep(ctx, p.Params.Duration("down")) {
 			err = i.processes.Restart(uncut, node, p.ID)
 			if err == nil && i.processes.DownBy(node) == 0 {
@@ -123,7 +125,11 @@ func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]st
 			}
 		}
 		cancel()
-		if err != nil || ctx.Err() != nil {
+		switch {
+		case err == nil && ctx.Err() == nil:
+		case err == nil && restarts == 0 && !hasEndedAny:
+			return nil, fmt.Errorf("%w: each target whose turn came was down already", errNoEffect)
+		default:
 			return result(), err
 		}
 	}

@@ -229,3 +229,15 @@ func TestAnOutageIsCutShortByItsLimit(t *testing.T) {
 		t.Errorf("%d faults were healed, want 2 of 3: one alone leaves a majority", healed)
 	}
 }
+
+func TestARollingRestartOfANodeThatStaysDownHasNoEffect(t *testing.T) {
+	testenv.Slow(t)
+	f := newFixture(t, 2)
+	run := f.runManually(t, Step{Fault: "kill", Target: "n1"}, Step{Fault: "rolling-restart", Target: "n1"})
+	run.begin(1, 2)
+	run.end(2)
+	run.end(1)
+	if missed := f.recorded.phase(t, 2, histories.Missed); !missed.Fault.NoEffect {
+		t.Errorf("got %+v", missed)
+	}
+}
