@@ -113,6 +113,9 @@ func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
 			t.Errorf("%s: %s", name, got.Text())
 		}
 	}
+	if got := staysOf([]histories.Event{unnamed, leader}, time.Second, nil, nil, nil)[0].Text(); got != "follower or candidate in term 2" {
+		t.Errorf("a node that may campaign in the term of a leader is called %q", got)
+	}
 	gone := histories.Event{Time: time.Second, Node: "n1", Status: &histories.Status{}}
 	stays := staysOf([]histories.Event{unnamed, leader, gone}, time.Minute, nil, nil, nil)
 	if rows := changesOf(stays, nil); slices.ContainsFunc(rows, func(row []string) bool { return row[1] == unnamed.Node }) {

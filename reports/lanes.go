@@ -54,8 +54,8 @@ func staysOf(
 	return withFollowers(stays)
 }
 
-// withFollowers finds the followers of a system whose status only says whether a node leads: a node follows for as long
-// as another one leads its term.
+// withFollowers is for a system whose status only says whether a node leads. A node is drawn like a follower for as
+// long as another one leads its term, although it may be a candidate that has lost.
 func withFollowers(stays []stay) []stay {
 	if slices.ContainsFunc(stays, func(s stay) bool { return !s.leads() && s.Status.Leader != "" }) {
 		return stays // the nodes say whom they follow
@@ -145,13 +145,14 @@ func (s *stay) Text() string {
 		return fmt.Sprintf("leader of term %d, like %s", s.Status.Term, strings.Join(s.Rivals, " and "))
 	case pictures.Leader:
 		return "leader" + histories.InTerm(" of term %d", s.Status.Term)
-	case pictures.Following:
-		role := strings.TrimSuffix(s.Status.Role+" of "+s.Status.Leader, " of ")
-		return role + histories.InTerm(" in term %d", s.Status.Term)
-	case pictures.Seeking:
-		role := s.Status.Role
-		if role == "follower" { // Most systems only report whether a node leads.
+	case pictures.Following, pictures.Seeking:
+		role := cmp.Or(s.Status.Role, "role unknown")
+		switch {
+		case role != "follower":
+		case s.Status.Leader == "": // Most systems only report whether a node leads.
 			role = "follower or candidate"
+		default:
+			role += " of " + s.Status.Leader
 		}
 		return role + histories.InTerm(" in term %d", s.Status.Term)
 	case pictures.Down:
@@ -185,7 +186,7 @@ func (s *stay) names() []string {
 	case pictures.Following:
 		return nil
 	case pictures.Seeking:
-		return []string{"no leader"}
+		return []string{"no leader known"}
 	default:
 		return []string{safeLine(s.Text(), 60), safeLine(s.Cause, 30)}
 	}

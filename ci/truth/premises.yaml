@@ -29,7 +29,7 @@
     was elected, is elected again, was elected again, is seen to lead]
 - check: internal/run/timeline.RoleOf
   shows: The status names no leader. It is leaderless only if other followers of the run name theirs.
-  phrases: [leaderless, follower or candidate]
+  phrases: [leaderless, follower or candidate, not leading]
 - check: internal/run/timeline.ReportsUntil
   shows: It is the last status that the history has until that time.
   phrases: [The last status of, in term %d, The last statuses by then, without an answer, with applied term %d]

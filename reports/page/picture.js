@@ -2,7 +2,7 @@
 // The time axis of any part of the run, on a canvas.
 
 const states = ["follow", "seek", "silent", "paused", "down", "lead", "rival"]; // those drawn on top last
-const stateNames = ["follower", "without a leader", "no answer", "paused", "down", "leader", "one of two leaders of a term"];
+const stateNames = ["not leading", "no leader known", "no answer", "paused", "down", "leader", "one of two leaders of a term"];
 
 class Picture {
   constructor(canvas, scene, operations) {

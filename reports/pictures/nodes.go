@@ -21,8 +21,10 @@ type look struct {
 
 // looks are in the order in which they are drawn: the rarer state covers the more usual one.
 var looks = []look{
-	{Following, "follower", func(sheet *sheet, x, y, width pt) { sheet.line(pen{ink: blue, width: 2}, x, y, x+width, y) }},
-	{Seeking, "without a leader", func(sheet *sheet, x, y, width pt) {
+	{Following, "not leading", func(sheet *sheet, x, y, width pt) {
+		sheet.line(pen{ink: blue, width: 2}, x, y, x+width, y)
+	}},
+	{Seeking, "no leader known", func(sheet *sheet, x, y, width pt) {
 		sheet.line(pen{ink: orange, width: 2, dash: []vg.Length{2, 2}}, x, y, x+width, y)
 	}},
 	{Silent, "no answer", func(sheet *sheet, x, y, width pt) { hatched(sheet, x, y, width, width) }},

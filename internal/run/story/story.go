@@ -39,7 +39,7 @@ type Step struct {
 // Node is the state of a node in a [Step].
 type Node struct {
 	Name string
-	Role string // that of its last poll, "down" or "paused"; empty: unknown
+	Role string // that of its last poll, "not leading", "down" or "paused"; empty: unknown
 	Term uint64 // 0: unknown
 	Acts bool   // the step is about it
 	Copy Copy

@@ -185,3 +185,13 @@ func TestDifferentStatesHaveAStoryAlthoughNoNodeIsBlamed(t *testing.T) {
 		t.Errorf("different states have the story %v", steps)
 	}
 }
+
+func TestAPanelShowsAFollowerOnlyIfItsStatusNamesALeader(t *testing.T) {
+	for leader, want := range map[string]string{"n2": "follower", "": "not leading"} {
+		poll := histories.Event{Node: "n1", Status: &histories.Status{Up: true, Role: "follower", Term: 2, Leader: leader}}
+		c := &teller{timeline.New([]histories.Event{poll}, five, nil, nil)}
+		if got := c.nodeAt("n1", statement.Finding(tick)).Role; got != want {
+			t.Errorf("with the leader %q, the panel has the role %q, want %q", leader, got, want)
+		}
+	}
+}

@@ -160,7 +160,8 @@ func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) st
 }
 
 // LastSeen returns the last poll of a node until a record, without what may no longer have been true. That is all of it
-// after a crash, and otherwise what the next poll contradicts within [PollDelay].
+// after a crash, and otherwise what the next poll contradicts within [PollDelay]. A follower that names no leader may
+// be a candidate, as in [Timeline.RoleOf].
 func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 	polls := t.polls[node]
 	next := sort.Search(len(polls), func(i int) bool { return polls[i].seen.Record.Compare(until) > 0 })
@@ -177,6 +178,9 @@ func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 		if polls[next].status.Role != p.seen.Role {
 			return Sighting{}
 		}
+	}
+	if p.seen.Role == "follower" && p.status.Leader == "" {
+		p.seen.Role = "not leading"
 	}
 	return p.seen
 }
