@@ -66,12 +66,14 @@ func (a *audit) add(ctx context.Context, whole *reports.Run, bug, layer string) 
 		if r.run.Verdict == string(checkers.Invalid) {
 			r.failure()
 			r.advice(bug, layer)
-			if v.hasTraces && bug != "" {
+			if (v.hasTraces || v.hidesCandidates) && bug != "" {
 				r.page()
 			}
 		}
 		r.supposedFailures()
 		if v.hasTraces {
+			r.summaries()
+			r.repeatedVotes()
 			r.scriptMoves()
 			r.firstServices()
 			r.scriptStoppedEarly(ctx)
@@ -98,6 +100,7 @@ func (r *reading) expect(holds bool, kind, text string) {
 func (r *reading) text(text string, at time.Duration) {
 	text = quotation.ReplaceAllString(text, `""`)
 	r.recovery(text)
+	r.withoutRecord(text)
 	for _, c := range claims {
 		for _, s := range c.read(text, at) {
 			if r.facts.knows(s) {
@@ -127,6 +130,7 @@ func (r *reading) failure() {
 		at = max(at, finding.Conflict.At)
 	}
 	r.expect(cause.Text == "" || cause.Citation() != "", "record of a statement", cause.Text)
+	r.citedFiles(cause.Citation())
 	for _, v := range checkers.Conflicts(r.run.Results...) {
 		r.laterReads(v)
 	}
@@ -191,26 +195,6 @@ func (r *reading) scriptStoppedEarly(ctx context.Context) {
 	}
 }
 
-var (
-	// unprovable matches what no record can show: that a message has not arrived, that the record of the messages is
-	// complete, which of the entries below a hash differs, and an order of events that the invariants do not compare.
-	unprovable = regexp.MustCompile(`had not arrived|has the whole run|another entry \d+ than the one that|` +
-		`committed another entry|but \S+ had committed entry|later reads, on [^;]+; the first of them`)
-	// unseenByHooks matches the statements about a disk, which the hooks in a library do not see.
-	unseenByHooks = regexp.MustCompile(`persists its vote|persisted: term|log persisted up to|, snapshot at \d+`)
-)
-
-// page checks the further sections of a report.
-func (r *reading) page() {
-	var page strings.Builder
-	_ = reports.WriteHTML(&page, r.run) // A builder cannot fail.
-	claim := unprovable.FindString(page.String())
-	if r.run.Derived && claim == "" {
-		claim = unseenByHooks.FindString(page.String())
-	}
-	r.expect(claim == "", "claim without a record", claim)
-}
-
 var answerStep = regexp.MustCompile(`(n\d+) (acknowledges|answers|returns|shows|says that)`)
 
 func (r *reading) story(failure story.Failure) {
@@ -218,6 +202,7 @@ func (r *reading) story(failure story.Failure) {
 	for _, step := range steps {
 		r.text(step.Text, step.At)
 		r.expect(step.Citation != "", "record of a statement", step.Text)
+		r.citedFiles(step.Citation)
 		if step.At <= r.facts.until {
 			r.panel(step)
 		}
@@ -251,10 +236,13 @@ func (r *reading) panel(step story.Step) {
 	const pollInterval = 150 * time.Millisecond
 	for _, n := range step.Nodes {
 		text := fmt.Sprintf("at %s the panel has %s as %s in term %d", checkers.Clock(step.At), n.Name, n.Role, n.Term)
+		if r.view.isFresh && r.facts.campaigns(n.Name, step.At) {
+			r.expect(n.Role != "follower", "candidate in a panel", text)
+		}
 		switch n.Role {
 		case "leader":
 			r.expect(r.facts.wasElected(n.Name, n.Term, beforeRun, step.At), "role in a panel", text)
-		case "follower", "leaderless":
+		case "follower", "not leading":
 			isLaterPoll := func(e histories.Event) bool { return e.Node == n.Name && isPoll(&e) && e.Time > step.At }
 			if r.view.isFresh && slices.ContainsFunc(r.facts.history, isLaterPoll) { // The polls end before the run does.
 				isLeader := r.facts.wasElected(n.Name, 0, step.At-reaction, step.At-pollInterval)

@@ -136,6 +136,25 @@ var claims = []claim{
 		}),
 	form("end of a process", `A crash ends (?:n\d+(?:, | and ))*NODE\.`, wasRunning),
 	form("end of a process", `A crash ends NODE(?:,| and) `, wasRunning),
+	form("end of a process", `NODE was stopped by a fault WHEN`, wasRunning),
+	form("time of an exit", `by UNTIL NODE exited`, hadExited),
+	form("time of an exit", `NODE had exited by UNTIL|NODE has exited\.$`, hadExited),
+	form("restart with a snapshot", `NODE restart(?:s|ed) with a snapshot(?: WHEN)?`, func(f *facts, s said) bool {
+		return f.has(s.node, invariants.SnapTake, beforeRun, s.to+reaction) ||
+			f.has(s.node, invariants.SnapInstall, beforeRun, s.to+reaction) || bootsFromSnapshot(f, s)
+	}),
+	form("restart with a snapshot", `NODE restart(?:s|ed) from a snapshot(?: WHEN)?`, bootsFromSnapshot),
+	form("pause of a process", `A pause stops (?:n\d+(?:, | and ))*NODE\.`, wasRunning),
+	form("pause of a process", `NODE resumed WHEN`, func(f *facts, s said) bool {
+		return slices.ContainsFunc(f.pausesOf(s.node), func(step histories.FaultInterval) bool {
+			return (step.First(histories.Heal).Time - s.to).Abs() <= rounding
+		})
+	}),
+	form("pause at an answer", `NODE was paused at the time of the answer of OTHER`, func(f *facts, s said) bool {
+		return slices.ContainsFunc(f.history, func(e histories.Event) bool {
+			return e.Process >= 0 && e.Type == histories.OK && e.Node == s.other && e.Time <= s.to && f.isPaused(s.node, e.Time)
+		})
+	}),
 	form("fault of a disk", `disk of NODE becomes slow`, diskFault("slow")),
 	form("fault of a disk", `disk of NODE stalls`, diskFault("stall")),
 	form("fault of a disk", `disk of NODE returns errors|NODE (?:gets|got) errors from its disk`,
@@ -149,12 +168,29 @@ var claims = []claim{
 	}),
 }
 
-// wasRunning reports whether a node had started since the last kill before a time.
+// endingFaults have ended the processes of all their targets when they take effect.
+var endingFaults = []string{"kill", "term", "kill-at", "power-failure", "amnesia", "crash-loop"}
+
+// wasRunning reports whether a node had started since the last fault that ended it before a time.
 func wasRunning(f *facts, s said) bool {
 	return !slices.ContainsFunc(f.faults, func(step histories.FaultInterval) bool {
-		kill := step.First(histories.TookEffect)
-		isEarlier := kill.Time < s.to && kill.Fault.Name == "kill" && slices.Contains(kill.Fault.Nodes, s.node)
-		return isEarlier && !f.has(s.node, invariants.Boot, kill.Time, s.to) && !f.exits(s.node, kill.Time, s.to)
+		end := step.First(histories.TookEffect)
+		isEarlier := end.Happened() && end.Time < s.to && slices.Contains(endingFaults, end.Fault.Name) &&
+			slices.Contains(end.Fault.Nodes, s.node)
+		return isEarlier && !f.has(s.node, invariants.Boot, end.Time, s.to) && !f.exits(s.node, end.Time, s.to)
+	})
+}
+
+// hadExited reports whether a process had ended by itself at a time, and has traced nothing more.
+func hadExited(f *facts, s said) bool {
+	next := slices.IndexFunc(f.events[s.node], func(e traced) bool { return e.at > s.to+rounding })
+	return f.exits(s.node, beforeRun, s.to+rounding) && (next < 0 || f.events[s.node][next].Kind == invariants.Boot)
+}
+
+// bootsFromSnapshot reports whether a node had read a snapshot at a start by some time.
+func bootsFromSnapshot(f *facts, s said) bool {
+	return slices.ContainsFunc(f.find(s.node, invariants.Boot, 0, s.to+reaction), func(e traced) bool {
+		return e.SnapIndex > 0
 	})
 }
 

@@ -17,6 +17,7 @@ import (
 
 // facts is what really happened in a simulated run. It shares no code with package timeline.
 type facts struct {
+	dir      string
 	nodes    []string
 	events   map[string][]traced // by node
 	messages []peerlog.Message
@@ -42,7 +43,7 @@ const (
 )
 
 func readFacts(ctx context.Context, r *reports.Run) (*facts, error) {
-	f := &facts{nodes: r.Nodes, events: make(map[string][]traced), history: r.History}
+	f := &facts{dir: r.Dir, nodes: r.Nodes, events: make(map[string][]traced), history: r.History}
 	f.faults = histories.FaultIntervals(r.History)
 	_, f.messages = peerlog.Load(r.Dir)
 	for node, path := range r.Traces {
@@ -120,6 +121,32 @@ func (f *facts) appliedBy(node string, at time.Duration) (index uint64) {
 		}
 	}
 	return index
+}
+
+// campaigns reports whether the polls before and at a time show that a node asks for votes.
+func (f *facts) campaigns(node string, at time.Duration) bool {
+	isCandidate := false
+	for i := 0; i < len(f.history) && f.history[i].Time <= at; i++ {
+		if e := &f.history[i]; e.Node == node && isPoll(e) {
+			isCandidate = strings.HasSuffix(e.Status.Role, "candidate") && (isCandidate || e.Time < at)
+		}
+	}
+	return isCandidate
+}
+
+// pausesOf returns the faults that have paused a node.
+func (f *facts) pausesOf(node string) []histories.FaultInterval {
+	return lists.Filter(f.faults, func(step histories.FaultInterval) bool {
+		began := step.First(histories.TookEffect)
+		return began.Happened() && strings.HasSuffix(began.Fault.Name, "pause") && slices.Contains(began.Fault.Nodes, node)
+	})
+}
+
+func (f *facts) isPaused(node string, at time.Duration) bool {
+	return slices.ContainsFunc(f.pausesOf(node), func(step histories.FaultInterval) bool {
+		healed := step.First(histories.Healed)
+		return step.First(histories.TookEffect).Time <= at && (!healed.Happened() || at <= healed.Time)
+	})
 }
 
 // cutAt returns the links that the nemesis had cut after the event at a position of the history. A simulation cuts and

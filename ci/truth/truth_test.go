@@ -1,7 +1,7 @@
 // Package truth compares what reports say with what has happened. In virtual time the traces and the messages of the
 // nodes show that exactly. The tests hide them from the report, read its sentences as a person would, and check each
-// claim against the hidden files. They do that again with the traces visible, with slow and with stale statuses, and
-// with partitions that change slowly or flap.
+// claim against the hidden files. They do that again with the traces visible, with slow, stale and terse statuses,
+// and with partitions that change slowly or flap.
 //
 // When somebody finds a false statement, add its form to claims until a test here fails, and only then mend it.
 package truth
@@ -99,7 +99,8 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 	for _, kind := range []string{
 		"leader of a term", "restart", "written snapshot", "order of equal times", "links in a panel", "open links",
 		"fault of a disk", "silence of a node", "readers in a proof", "end of a process", "service of a node",
-		"situation of a script",
+		"situation of a script", "candidate in a panel", "pause of a process", "faults on the leader", "cited file",
+		"claim without a record",
 	} {
 		if a.checked[kind] == 0 {
 			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)

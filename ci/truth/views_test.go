@@ -20,6 +20,8 @@ type view struct {
 	isFresh bool
 	// hasExactLinks is true if the history shows when each link was cut.
 	hasExactLinks bool
+	// hidesCandidates is true if a status only says whether its node leads.
+	hidesCandidates bool
 	// records changes what a history has recorded of the run. It may be nil.
 	records func([]histories.Event) []histories.Event
 }
@@ -29,6 +31,7 @@ var views = []view{
 	{name: "traces", hasTraces: true, isFresh: true, hasExactLinks: true},
 	{name: "slow statuses", hasExactLinks: true, records: slowly},
 	{name: "stale statuses", hasExactLinks: true, records: stalely},
+	{name: "terse statuses", isFresh: true, hasExactLinks: true, hidesCandidates: true, records: tersely},
 	{name: "slow partitions", records: withSlowPartitions},
 	{name: "flapping partitions", records: withFlappingPartitions},
 }
@@ -106,6 +109,20 @@ func stalely(history []histories.Event) (stale []histories.Event) {
 		stale = append(stale, e)
 	}
 	return inOrder(stale)
+}
+
+// tersely lets each node that does not lead call itself a follower, and name no leader, as most systems do.
+func tersely(history []histories.Event) []histories.Event {
+	history = slices.Clone(history)
+	for i, e := range history {
+		if isPoll(&e) && e.Status.Up && e.Status.Role != "leader" {
+			status := *e.Status
+			status.Role = "follower"
+			status.Leader = ""
+			history[i].Status = &status
+		}
+	}
+	return history
 }
 
 // withSlowPartitions records each partition as a real network would. Its links change at an unknown time between the

@@ -1,0 +1,132 @@
+package truth
+
+import (
+	"html"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// This file has the claims about the records themselves: what they can show, which ones exist, and what they count.
+
+var (
+	// unprovable has the claims that no record can show.
+	unprovable = anyOf(
+		// The record of the messages is incomplete.
+		`had not arrived`, `has the whole run`,
+		// A hash does not show which of the entries below it differs.
+		`another entry \d+ than the one that`, `committed another entry`, `restarted with another entry at this index`,
+		// The checkers do not compare the order of these events.
+		`but \S+ had committed entry`, `later reads, on [^;]+; the first of them`,
+		// An exit is noticed some time after it has happened, and so is the loss of a key.
+		`at [\d.]+ s n\d+ exited`, `n\d+ exited at [\d.]+ s`, `n\d+ exits[.,]`, `and the write disappears from`,
+		// A check that finds nothing does not prove that an invariant holds.
+		`satisfy \d+ of Raft's invariants`, `violate none of Raft's invariants`,
+		// A node may pass a request for the members to its leader.
+		`final members were right on`,
+		// A sentence with several answers must say which one it means.
+		`was paused (?:during|at the time of) the earlier answer`,
+	)
+	// unseenByHooks has the statements about a disk, which the hooks in a library do not see.
+	unseenByHooks = anyOf(`persists its vote`, `persisted: term`, `log persisted up to`, `, snapshot at \d+`,
+		`The durable term of`)
+	// unseenByTerseStatuses has the role of a follower in a sentence, in a panel and in a table.
+	unseenByTerseStatuses = anyOf(`[:,] n\d+ follower(?: in| with| of|[,.])`, `>follower(?: in term \d+)?<`)
+)
+
+func anyOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
+
+// withoutRecord checks that a text makes no claim which the records of its view cannot show.
+func (r *reading) withoutRecord(text string) {
+	claim := unprovable.FindString(text)
+	if claim == "" && r.run.Derived {
+		claim = unseenByHooks.FindString(text)
+	}
+	if claim == "" && r.view.hidesCandidates {
+		claim = unseenByTerseStatuses.FindString(text)
+	}
+	r.expect(claim == "", "claim without a record", claim)
+}
+
+// page checks the further sections of a report.
+func (r *reading) page() {
+	var page strings.Builder
+	_ = reports.WriteHTML(&page, r.run) // A builder cannot fail.
+	r.withoutRecord(html.UnescapeString(page.String()))
+}
+
+var fileName = regexp.MustCompile(`[\w-]+\.jsonl?`)
+
+// citedFiles checks that the directory of a run has each file that a citation names.
+func (r *reading) citedFiles(citation string) {
+	for _, name := range fileName.FindAllString(citation, -1) {
+		found, _ := filepath.Glob(filepath.Join(r.facts.dir, name+"*")) // The file may be compressed.
+		r.expect(len(found) > 0, "cited file", citation)
+	}
+}
+
+// counts has the claims in the summaries of the checkers.
+var counts = []claim{
+	form("faults on the leader", `COUNT on the leader(?:[;,)]|$)`, func(f *facts, s said) bool {
+		return s.count == f.countFaults(func(e histories.FaultEvent, node string) bool { return f.leads(node, 0, e.Time) })
+	}),
+	form("faults on the leader", `COUNT on the leader as last seen`, func(f *facts, s said) bool {
+		hadLed := func(e histories.FaultEvent, node string) bool { return f.wasElected(node, 0, beforeRun, e.Time) }
+		return s.count <= f.countFaults(hadLed)
+	}),
+	form("faults without effect", `not started before the end: COUNT`, func(f *facts, s said) bool {
+		return s.count <= f.countWithout(histories.Inject)
+	}),
+	form("faults without effect", `without effect before the end: COUNT`, func(f *facts, s said) bool {
+		return s.count <= len(lists.Filter(f.faults, func(step histories.FaultInterval) bool {
+			return step.First(histories.Missed).Happened()
+		}))
+	}),
+}
+
+// countFaults counts the faults that were injected into a node for which a condition holds.
+func (f *facts) countFaults(holds func(injection histories.FaultEvent, node string) bool) int {
+	return len(lists.Filter(f.faults, func(step histories.FaultInterval) bool {
+		e := step.First(histories.Inject)
+		return e.Happened() && slices.ContainsFunc(e.Fault.Nodes, func(node string) bool { return holds(e, node) })
+	}))
+}
+
+// countWithout counts the faults that have never reached a phase.
+func (f *facts) countWithout(phase histories.Phase) int {
+	return len(lists.Filter(f.faults, func(step histories.FaultInterval) bool { return !step.First(phase).Happened() }))
+}
+
+// summaries checks what each checker says about the run.
+func (r *reading) summaries() {
+	for _, result := range r.run.Results {
+		r.withoutRecord(result.Summary)
+		for _, c := range counts {
+			for _, s := range c.read(result.Summary, r.facts.until) {
+				r.expect(c.holds(r.facts, s), c.kind, s.words)
+			}
+		}
+	}
+}
+
+// repeatedVotes checks that one vote counts as one violation, although several events of a trace repeat it.
+func (r *reading) repeatedVotes() {
+	found := checkers.Find[*checkers.InvariantsEvidence](r.run.Results...)
+	if found == nil {
+		return
+	}
+	isTold := make(map[string]bool)
+	for _, v := range found.Report.Violations {
+		if v.Invariant == invariants.OneVote && strings.Contains(v.Explanation, "voted for both") {
+			r.expect(!isTold[v.Explanation], "count of votes", v.Explanation)
+			isTold[v.Explanation] = true
+		}
+	}
+}
