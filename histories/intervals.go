@@ -80,3 +80,9 @@ func (f FaultInterval) Last(phases ...Phase) FaultEvent {
 	}
 	return never
 }
+
+// WasInVain reports whether the fault made no difference to any process. That can turn out after [TookEffect].
+func (f FaultInterval) WasInVain() bool {
+	missed := f.Last(Missed)
+	return missed.Happened() && missed.Fault.NoEffect
+}

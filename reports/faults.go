@@ -17,7 +17,10 @@ type faultView struct{ timeline.Fault }
 
 // faultViews returns the faults in order of injection.
 func (r *Run) faultViews() []faultView {
-	return lists.Map(r.timeline().Faults, func(f timeline.Fault) faultView { return faultView{f} })
+	return lists.Map(r.timeline().Faults, func(f timeline.Fault) faultView {
+		f.HasEffect = f.HasEffect && !f.Course.WasInVain()
+		return faultView{f}
+	})
 }
 
 // shownFaults omits the steps that the end of the run has canceled, as when it stops at a violation. If such a step

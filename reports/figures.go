@@ -83,7 +83,7 @@ func (r *Run) effectiveFaults(effective int) string {
 	skipped, late := 0, 0
 	for _, step := range histories.FaultIntervals(r.History) {
 		switch missed := step.Last(histories.Missed); {
-		case step.First(histories.TookEffect).Happened() || !missed.Happened():
+		case step.First(histories.TookEffect).Happened() && !step.WasInVain(), !missed.Happened():
 		case missed.Fault.Late:
 			late++
 		case len(missed.Fault.Beside) > 0:

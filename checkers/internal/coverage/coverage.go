@@ -118,7 +118,7 @@ func faultSpans(events []histories.Event) []faultSpan {
 	var spans []faultSpan
 	for _, step := range steps {
 		began, ended := step.First(histories.TookEffect), step.First(histories.Heal, histories.Missed)
-		if !began.Happened() || len(began.Fault.Proof) == 0 {
+		if !began.Happened() || len(began.Fault.Proof) == 0 || step.WasInVain() {
 			continue
 		}
 		if !ended.Happened() {

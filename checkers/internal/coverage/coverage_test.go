@@ -50,6 +50,16 @@ func TestWhatARunCoveredIsMeasured(t *testing.T) {
 	}
 }
 
+func TestAFaultThatTurnsOutToHaveNoEffectIsNotCounted(t *testing.T) {
+	missed := histories.Event{Time: time.Minute, Process: histories.Nemesis, Fault: &histories.Fault{
+		ID: 3, Name: "kill", Phase: histories.Missed, NoEffect: true,
+	}}
+	got := (&Coverage{}).Check(t.Context(), &check.Run{History: append(coveredRun(), missed)})
+	if strings.Contains(got.Summary, "kill") {
+		t.Errorf("summary %q", got.Summary)
+	}
+}
+
 func TestADemandThatIsNotMetMakesTheRunUnknown(t *testing.T) {
 	for name, c := range map[string]struct {
 		demand Demand
