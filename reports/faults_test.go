@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -22,5 +24,25 @@ func TestTheSummarySaysWhatAFaultHasHit(t *testing.T) {
 		if got := fault.inWords(); got != c.want {
 			t.Errorf("%+v: %q", c, got)
 		}
+	}
+}
+
+func TestAFaultThatTurnsOutToHaveNoEffectHasNoTimeOfEffect(t *testing.T) {
+	r := &Run{History: []histories.Event{
+		{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.TookEffect}},
+		{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Missed, NoEffect: true}},
+	}}
+	lacks(t, r.faultViews()[0].title(), "took effect at")
+}
+
+func TestThePlanOfAReportOmitsWhatTheRunHasNotUsed(t *testing.T) {
+	r := &Run{Plan: []Field{{"workload", "register"}, {"concurrency", "10"}, {"time-limit", "2m0s"}, {"cluster", "local"}}}
+	if got := planned(r); got != "register, 10 clients, 2m0s, local cluster" {
+		t.Errorf("a real run has the plan %q", got)
+	}
+	r.Virtual = true
+	r.History = []histories.Event{{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptBegan}}
+	if got := planned(r); got != "register, 2m0s" {
+		t.Errorf("a script in virtual time has the plan %q", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // prove adds the explanations of the violations: the first ones with diagrams and logs, the others as a list.
@@ -77,12 +78,14 @@ func (d *pageData) ResultsThat(passed bool) []checkers.Result {
 	return results
 }
 
-// planned summarizes a plan on one line.
-func planned(plan []Field) string {
-	if slices.ContainsFunc(plan, func(f Field) bool { return f.Key == "schedule" && f.Value != "" }) {
-		// A schedule replaces the random faults.
-		plan = lists.Filter(plan, func(f Field) bool { return f.Key != "nemesis" })
+// planned summarizes the plan on one line, without the keys that the run has not used.
+func planned(r *Run) string {
+	isUnused := map[string]bool{
+		"nemesis":     slices.ContainsFunc(r.Plan, func(f Field) bool { return f.Key == "schedule" && f.Value != "" }),
+		"concurrency": len(evidence.Attempts(r.History)) > 0, // A script has its own clients.
+		"cluster":     r.Virtual,
 	}
+	plan := lists.Filter(r.Plan, func(f Field) bool { return !isUnused[f.Key] })
 	var parts []string
 	for _, part := range []struct{ key, before, after string }{
 		{"workload", "", ""}, {"concurrency", "", " clients"}, {"time-limit", "", ""}, {"nemesis", "random faults ", ""},
@@ -124,7 +127,7 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 		system += ", in virtual time"
 	}
 	facts := []Field{{"system", system}, {"seed", fmt.Sprint(r.Seed)}}
-	if plan := planned(r.Plan); plan != "" {
+	if plan := planned(r); plan != "" {
 		facts = append(facts, Field{"plan", plan})
 	}
 	if s := d.situation(); s != nil && s.To < 0 { // the history has no faults and no leaders of that time

@@ -110,8 +110,7 @@ func (c *cluster) demandMembers() {
 	}
 	for _, h := range c.hosts {
 		if c.isMember(h.name) == "" {
-			c.recordProbe(membersRestored, h.name, c.clientsEnd,
-				errors.New("no leader has made the change, although no other fault was active"))
+			c.recordProbe(membersRestored, h.name, c.clientsEnd, errors.New("no leader has made the change"))
 		}
 	}
 }
