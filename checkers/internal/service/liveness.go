@@ -210,9 +210,9 @@ func keysOfFinalReads(events []histories.Event) int {
 }
 
 // firstService returns when a node first served or redirected an operation that was sent after a time, and succeeded.
-// Unlike [recoveryOf], it omits an operation that went on to another node because this one could not be reached.
+// Unlike [recoveryOf], it omits an operation that was retried at another node for any other reason.
 func firstService(node string, events []histories.Event, since time.Duration) (at time.Duration, hasServed bool) {
-	wasUnreachable := func(a histories.Attempt) bool { return a.Node == node && a.Kind == histories.AttemptNotSent }
+	isRedirect := func(a histories.Attempt) bool { return a.Node == node && a.Kind == histories.AttemptNotLeader }
 	var pairing histories.Pairing
 	for i := range events {
 		e := &events[i]
@@ -223,7 +223,9 @@ func firstService(node string, events []histories.Event, since time.Duration) (a
 		if invoke == nil || e.Type != histories.OK {
 			continue
 		}
-		if e.Node == node || invoke.Node == node && !slices.ContainsFunc(e.EarlierAttempts(), wasUnreachable) {
+		isFirstAttempt := e.Attempts <= 1 && e.Earlier == nil // The client may have followed a redirect by itself.
+		hasRedirected := isFirstAttempt || slices.ContainsFunc(e.EarlierAttempts(), isRedirect)
+		if e.Node == node || invoke.Node == node && hasRedirected {
 			return e.Time, true
 		}
 	}

@@ -21,6 +21,13 @@ func TestANodeThatCouldNotBeReachedHasNotServed(t *testing.T) {
 	}
 }
 
+func TestANodeHasNotServedAnOperationThatWasRetriedElsewhereForAnUnknownReason(t *testing.T) {
+	events := []histories.Event{{Type: histories.Invoke, Node: "n2"}, {Index: 1, Type: histories.OK, Node: "n1", Attempts: 2}}
+	if at, hasServed := firstService("n2", events, 0); hasServed {
+		t.Errorf("n2 has served at %s", at)
+	}
+}
+
 func TestLiveness(t *testing.T) {
 	const bound = 10 * time.Second
 	for name, test := range map[string]struct {

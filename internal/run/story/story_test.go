@@ -144,6 +144,14 @@ func TestALinkIsInDoubtWhileAPartitionChangesOrFlaps(t *testing.T) {
 	}
 }
 
+func TestACrashAtTheEndOfAnotherOneMayFindNoProcess(t *testing.T) {
+	history := append(faultEvents(tick, "kill", "n1"), faultEvents(2*tick, "kill", "n1")...)
+	line := timeline.New(history, five, schedule.FaultEffects(), nil)
+	if got := (&teller{line}).describeFault(&line.Faults[1]); got != "The kill fault begins on n1" {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestACrashEndsOnlyAProcessThatMustStillRun(t *testing.T) {
 	for mayEnd, want := range map[bool]string{false: "A crash ends n1", true: "The kill fault begins on n1"} {
 		disk := faultEvents(tick, "disk", "n1")[:2]
