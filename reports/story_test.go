@@ -266,6 +266,13 @@ func TestAKeyThatAReadMayHaveBroughtIsNoCopyOfTheWrite(t *testing.T) {
 	}
 }
 
+func TestAKeyThatAReadMayHaveBroughtBeforeTheAnswerIsNoCopyOfTheWrite(t *testing.T) {
+	r := execute(t, stranded+"200 acknowledges n1 1 820; 600 misses n3 1 700; 650 stored n2 1; 650 stored n3 1"+missedByN2)
+	text := written(t, plainText, r)
+	wants(t, text, "can have stored")
+	lacks(t, text, "which is stored on", "its files contain the key")
+}
+
 func TestWithoutTheFilesACauseClaimsOnlyWhatTheLinksShow(t *testing.T) {
 	for statements, want := range map[string]evidence.Mechanism{
 		stranded + "200 acknowledges n1 1 820; 800 isolate nobody": evidence.OverwrittenRequest,

@@ -72,7 +72,7 @@ func (w *write) events(f Failure) (events []event) {
 	if w.Effect.Kind == timeline.Removes {
 		missing = "answers a " + w.Missed.F + " with the deleted value"
 	}
-	if hasIt {
+	if hasIt && w.copyOn(w.Missed.Node, w.Missed.Call) != Absent {
 		missing += ", although its files contain the key"
 	}
 	return append(events, c.answerEvent(w.Missed, missing, true))
@@ -120,7 +120,7 @@ func (w *write) holders() string {
 		return ""
 	case len(stores) == 0:
 		return ", which no node was seen to have stored"
-	case slices.ContainsFunc(stores, isLate):
+	case slices.ContainsFunc(stores, isLate), slices.ContainsFunc(stores, w.MayBeOfRead):
 		return ", which at most " + nodes + " can have stored"
 	case isMajority:
 		return ", which is stored on " + nodes

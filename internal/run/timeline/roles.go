@@ -78,9 +78,7 @@ func (t *Timeline) readPolls() {
 			}
 			t.Elections = append(t.Elections, election)
 		}
-		if e.Status.Role == "follower" && e.Status.Leader != "" {
-			t.followersNameLeaders = true
-		}
+		t.followersNameLeaders = t.followersNameLeaders || e.Status.Role == "follower" && e.Status.Leader != ""
 		if e.Status.Up {
 			lastUp[e.Node] = *e.Status
 		}
@@ -160,8 +158,7 @@ func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) st
 }
 
 // LastSeen returns the last poll of a node until a record, without what may no longer have been true. That is all of it
-// after a crash, and otherwise what the next poll contradicts within [PollDelay]. A follower that names no leader may
-// be a candidate, as in [Timeline.RoleOf].
+// after a crash, and otherwise what the next poll contradicts within [PollDelay].
 func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 	polls := t.polls[node]
 	next := sort.Search(len(polls), func(i int) bool { return polls[i].seen.Record.Compare(until) > 0 })
@@ -179,7 +176,7 @@ func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 			return Sighting{}
 		}
 	}
-	if p.seen.Role == "follower" && p.status.Leader == "" {
+	if p.seen.Role == "follower" && p.status.Leader == "" { // It may be a candidate, as in RoleOf.
 		p.seen.Role = "not leading"
 	}
 	return p.seen

@@ -218,12 +218,11 @@ func (w *Write) Stores(until time.Duration) (stores []Copy) {
 	return stores
 }
 
-// MayBeOfRead reports whether a node got the key only after the answer, and after a read of it had begun. Many systems
-// put reads into their logs.
+// MayBeOfRead reports whether a read of the key had begun when a node got it. Many systems put reads into their logs.
 func (w *Write) MayBeOfRead(c Copy) bool {
-	after, by := c.Record.Span()
+	_, by := c.Record.Span()
 	isEarlierRead := func(op histories.Operation) bool { return !isWrite(op) && keyOf(op) == keyOf(w.Op) && op.Call < by }
-	return after > w.Shown.Return && len(w.t.Completed(isEarlierRead)) > 0
+	return len(w.t.Completed(isEarlierRead)) > 0
 }
 
 // mayPrecede reports whether a node may have stored the write before a time. Where the polls of its files leave that
