@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"maps"
 	"net/url"
 	"path/filepath"
@@ -274,7 +275,10 @@ func (f *nodeFiles) readTrace(head *excerptNode, v *excerptView, events []happen
 		}
 	}
 	shown = v.summarized(excerpt.OfGroup(shown, v.group))
-	return append(entriesOf("trace", head.Trace, shown), lines...), earlier
+	lines = append(entriesOf("trace", head.Trace, shown), lines...)
+	// Events often have the same time, and then only their lines have their order.
+	slices.SortStableFunc(lines, func(a, b entry) int { return cmp.Or(cmp.Compare(a.At, b.At), a.Line-b.Line) })
+	return lines, earlier
 }
 
 // detailedPart reads the end of the excerpt from a file.

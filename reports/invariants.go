@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
@@ -35,6 +36,7 @@ type happening struct {
 	File   string // link
 	Guilty bool   // one of the conflicting events
 	First  bool   // the one that revealed the conflict
+	dates  bool   // it is one of the two events that give the violation its time
 }
 
 // Timed reports whether the time is known. An unknown one is far outside of the run. Times before the clients
@@ -65,7 +67,8 @@ func (f *nodeFiles) invariantsOf(report invariants.Report) []invariantView {
 	return views
 }
 
-// causesOf returns the events of a violation and those that led to them, in order of time.
+// causesOf returns the events of a violation and those that led to them, in order of time. The events of a node at
+// one time keep the order of its trace.
 func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 	var list []happening
 	for which, e := range v.Events {
@@ -79,10 +82,12 @@ func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 		}
 		for i, step := range steps {
 			itself := i == len(steps)-1
-			h := happening{step, owner, f.link(path), itself, itself && which == 0}
+			h := happening{step, owner, f.link(path), itself, itself && which == 0, itself && which < 2}
 			known := slices.IndexFunc(list, h.same)
 			if known >= 0 {
-				list[known].Guilty, list[known].First = list[known].Guilty || h.Guilty, list[known].First || h.First
+				list[known].Guilty = list[known].Guilty || h.Guilty
+				list[known].First = list[known].First || h.First
+				list[known].dates = list[known].dates || h.dates
 				continue
 			}
 			list = append(list, h)
@@ -98,7 +103,10 @@ func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 			list[i].Text = excerpt.DescribeDerived(list[i].Event)
 		}
 	}
-	slices.SortStableFunc(list, func(a, b happening) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(list, func(a, b happening) int {
+		byStart := cmp.Compare(a.Event.Incarnation, b.Event.Incarnation)
+		return cmp.Or(cmp.Compare(a.At, b.At), byStart, cmp.Compare(a.Event.Seq, b.Event.Seq))
+	})
 	return list
 }
 
@@ -152,7 +160,8 @@ func (f *nodeFiles) situationOf(group string, events []happening) (from, to time
 			}
 		}
 	}
-	s = checkers.SituationOf(&checkers.Run{History: groupHistory(group, f.changes)}, from, to)
+	_, violated := spanOf(lists.Filter(events, func(h happening) bool { return h.dates }))
+	s = checkers.SituationOf(&checkers.Run{History: groupHistory(group, f.changes)}, from, max(from, violated))
 	s.Leaders = append(s.Leaders, elected(events, s.Leaders)...)
 	return from, to, s
 }

@@ -51,6 +51,37 @@ func TestViolationsOfInvariantsStandWhereTheTraceSays(t *testing.T) {
 	wants(t, written(t, WriteHTML, r), "I1, election safety: 9.000 s", "1 violation not shown")
 }
 
+func TestALaterEventThatOnlyExplainsAViolationDoesNotDateIt(t *testing.T) {
+	r := promiseBroken(t, "n2#2")
+	v := &checkers.Find[*checkers.InvariantsEvidence](r.Results[len(r.Results)-1]).Report.Violations[0]
+	v.Events = append(v.Events, invariants.Event{Node: "n1", Kind: invariants.Append, Time: r.Started.Add(9 * time.Second).UnixNano()})
+	if at := r.checked().WallClock().OfViolation(*v); at != 5002*time.Millisecond {
+		t.Errorf("the violation is at %s", at)
+	}
+}
+
+func TestEventsOfOneTimeKeepTheOrderOfTheirTrace(t *testing.T) {
+	const at = 5 * time.Second
+	r := withFiles(t, validRun(300), nil, map[string]string{
+		"n1": traced(at, 1, "n1", `"ev":"readStart","id":2`) + traced(at, 2, "n1", `"ev":"readIndex","id":2,"i":14`) +
+			traced(at, 3, "n1", `"ev":"readServe","id":2,"i":14`),
+	})
+	event := func(seq uint64) invariants.Event {
+		return invariants.Event{Seq: seq, Incarnation: 1, Node: "n1", Time: fixtureStart.Add(at).UnixNano()}
+	}
+	files := newNodeFiles(r)
+	defer files.close()
+	events := files.causesOf(invariants.Violation{Events: []invariants.Event{event(2), event(1)}})
+	if len(events) != 2 || events[0].Event.Seq != 1 {
+		t.Errorf("the proof has the events %v", events)
+	}
+	view := &excerptView{From: at - time.Second, Detailed: at - time.Second, To: at + time.Second}
+	lines, _ := files.readTrace(&excerptNode{Name: "n1"}, view, events)
+	if len(lines) != 3 || lines[0].Line != 1 || lines[2].Line != 3 {
+		t.Errorf("the excerpt has the lines %v", lines)
+	}
+}
+
 func TestTwoLeadersThatOnlyTracesShowAreNamed(t *testing.T) {
 	r := validRun(900)
 	checkers.Find[*checkers.LeadersEvidence](r.Results[1]).Conflicts = []checkers.LeaderConflict{

@@ -44,13 +44,14 @@ func (w *WallClock) OfEvents(events []invariants.Event) (time.Duration, bool) {
 	return 0, false
 }
 
-// OfViolation returns the time of the last of the conflicting events, or [histories.Forever] if none has one.
+// OfViolation returns the time of the later one of the two events that contradict each other, or [histories.Forever]
+// if neither has one. Further events only explain these two, and may have happened after them.
 func (w *WallClock) OfViolation(v invariants.Violation) time.Duration {
 	if v.Node != "" {
 		return v.At
 	}
 	last := histories.Forever
-	for i := range v.Events {
+	for i := range min(len(v.Events), 2) {
 		if at, known := w.OfEvents(v.Events[i : i+1]); known && (last == histories.Forever || at > last) {
 			last = at
 		}
