@@ -154,8 +154,9 @@ func servingSection(e *checkers.ServingEvidence) (s Section) {
 		t := checkers.Table{
 			Title: fmt.Sprintf("%s did not serve from %s to %s", strings.Join(silence.Quorum, " "), clock(silence.From),
 				clock(silence.To)),
-			Text: fmt.Sprintf("Since %s these nodes were running and connected. %s %s failed; these are the first that were "+
-				"sent after the limit, %s.", clock(silence.Since), faults, plural(silence.Failed, "operation"), duration(e.Bound)),
+			Text: fmt.Sprintf("Since %s these nodes were running and connected. %s %s did not succeed; these are the "+
+				"first that were sent after the limit, %s.", clock(silence.Since), faults, plural(silence.Failed, "operation"),
+				duration(e.Bound)),
 			Columns: []string{"node", "operation", "sent", "error"},
 		}
 		for _, op := range silence.Operations {

@@ -56,7 +56,7 @@ func TestTheSilenceOfAQuorumIsShown(t *testing.T) {
 	}
 	table := section.Tables[0]
 	wants(t, table.Title+table.Text+strings.Join(table.Rows[0], " "), "n1 n2 did not serve from", "partition n3 | n1 n2",
-		"40 operations failed", "n2 write k1", "timeout")
+		"40 operations did not succeed", "n2 write k1", "timeout")
 }
 
 func TestEvidenceOfAnUnknownTypeIsIgnored(t *testing.T) {

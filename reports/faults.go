@@ -81,7 +81,8 @@ func (f *faultView) sides() (sides [][]string) {
 // Label names the fault on the time axis.
 func (f *faultView) Label() string {
 	whom := f.Whom()
-	if len(f.Cut) > 0 && f.Target == "all" && f.Detail != "" { // the list of all nodes would not say what is cut
+	// Neither the list of all nodes nor the node in the middle of a bridge would say what is cut.
+	if len(f.Cut) > 0 && (f.Target == "all" || f.Params["kind"] == "bridge") && f.Detail != "" {
 		whom = f.Detail
 	}
 	label := fmt.Sprintf("%d: %s %s", f.ID, f.Name, whom)

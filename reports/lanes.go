@@ -161,7 +161,7 @@ func (s *stay) Text() string {
 		return "paused: " + s.Cause
 	default:
 		if s.Cause != "" {
-			return "no answer: " + s.Cause
+			return "no answer, during " + s.Cause
 		}
 		return "no answer"
 	}

@@ -145,7 +145,7 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 	if !d.plan.StopOnViolation {
 		return
 	}
-	d.record.Note("stopped at the first violation, at %s", checkers.Clock(alarm.At))
+	d.record.Note("stopped early because of a violation at %s", checkers.Clock(alarm.At))
 	d.record.Update(func(f *rundir.Facts) { f.Alarm = &alarm })
 	if d.plan.Hold > 0 {
 		d.injector.KeepActive()

@@ -9,6 +9,7 @@ import (
 
 // A trace is derived if hooks in a Raft library have made it. They see what a node answers, but not what it stores. So
 // the trace counts each vote and each acknowledged entry as stored, and it shows some changes only at the next answer.
+// An acknowledgement counts for all earlier entries of the leader, even if the node has kept others in their place.
 
 // DescribeDerived is like [Describe] for an event of a derived trace. It says only what the hooks have seen.
 func DescribeDerived(e invariants.Event) string {
@@ -27,9 +28,9 @@ func DescribeDerived(e invariants.Event) string {
 	case invariants.Persist:
 		return fmt.Sprintf("must have stored term %d and its log up to %d", e.Term, e.UpTo)
 	case invariants.StepDown:
-		return fmt.Sprintf("no longer leads term %d", e.Term)
+		return fmt.Sprintf("has stopped leading term %d by now", e.Term)
 	case invariants.Truncate:
-		return fmt.Sprintf("has given up its entries from %d on", e.From)
+		return fmt.Sprintf("acts as if its entries from %d on had been replaced", e.From)
 	case invariants.SnapInstall: // It may be the node's own one, which a start has read.
 		return fmt.Sprintf("takes its state from a snapshot at %d", e.Index)
 	case invariants.Append:
@@ -40,7 +41,7 @@ func DescribeDerived(e invariants.Event) string {
 
 func ofDerivedEntries(e invariants.Event, entries string) string {
 	if e.Kind == invariants.Append {
-		return "accepts " + entries + histories.InTerm(", term %d", e.Term)
+		return "acts as if it had " + entries + histories.InTerm(", term %d", e.Term)
 	}
 	return ofEntries(e, entries)
 }

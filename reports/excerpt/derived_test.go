@@ -14,7 +14,7 @@ func TestADerivedTraceSaysNothingAboutTheDisk(t *testing.T) {
 		{Text: `{"seq":4,"inc":2,"node":"n1","ev":"persist","t":3,"uptoIdx":6,"uptoTerm":3,"vote":"","commit":5}`},
 	}
 	for want, summary := range map[string][]Line{
-		"starts (start 2), and has kept at least term 2 and its log up to 5 | accepts 6, term 3": SummarizeDerived(lines),
+		"starts (start 2), and has kept at least term 2 and its log up to 5 | acts as if it had 6, term 3": SummarizeDerived(lines),
 		"starts (start 2): term 2, vote for nobody, log up to 5, snapshot at 1 | persists its vote for n2 in term 3 | " +
 			"appends 6, term 3 | persisted: term 3, log up to 6": Summarize(lines),
 	} {

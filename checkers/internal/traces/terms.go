@@ -73,7 +73,7 @@ func checkTerms(e *check.InvariantsEvidence, run *check.Run, applied bool) check
 	}
 	return check.Result{
 		Verdict: check.Valid, Evidence: e, Needs: check.NeedTraces,
-		Summary: fmt.Sprintf("the system writes no traces; in %d polls of the nodes' status no term decreased "+
+		Summary: fmt.Sprintf("the system writes no traces; in %d recorded statuses of the nodes no term decreased "+
 			"(I5)%s; not checked: %s", e.Events, judged, listed(e.NotTested)),
 	}
 }
