@@ -102,10 +102,15 @@ func (r *reading) text(text string, at time.Duration) {
 	r.recovery(text)
 	r.withoutRecord(text)
 	for _, c := range claims {
-		for _, s := range c.read(text, at) {
-			if r.facts.knows(s) {
-				r.expect(c.holds(r.facts, s), c.kind, fmt.Sprintf("at %s: %s", checkers.Clock(at), s.words))
-			}
+		r.check(c, text, at)
+	}
+}
+
+// check checks each occurrence of one claim.
+func (r *reading) check(c claim, text string, at time.Duration) {
+	for _, s := range c.read(text, at) {
+		if r.facts.knows(s) {
+			r.expect(c.holds(r.facts, s), c.kind, fmt.Sprintf("at %s: %s", checkers.Clock(at), s.words))
 		}
 	}
 }

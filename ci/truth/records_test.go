@@ -1,10 +1,12 @@
 package truth
 
 import (
+	"fmt"
 	"html"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -34,9 +36,9 @@ var (
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
 	)
-	// unseenByHooks has the statements about a disk, which the hooks in a library do not see.
+	// unseenByHooks has the statements about a disk or a log, which the hooks in a library do not see.
 	unseenByHooks = anyOf(`persists its vote`, `persisted: term`, `log persisted up to`, `, snapshot at \d+`,
-		`The durable term of`)
+		`The durable term of`, `has given up its entries`, `accepts \d+(?:–\d+)?(?:, term|;|<)`)
 	// unseenByTerseStatuses has the role of a follower in a sentence, in a panel and in a table.
 	unseenByTerseStatuses = anyOf(`[:,] n\d+ follower(?: in| with| of|[,.])`, `>follower(?: in term \d+)?<`)
 )
@@ -59,7 +61,37 @@ func (r *reading) withoutRecord(text string) {
 func (r *reading) page() {
 	var page strings.Builder
 	_ = reports.WriteHTML(&page, r.run) // A builder cannot fail.
-	r.withoutRecord(html.UnescapeString(page.String()))
+	text := html.UnescapeString(page.String())
+	r.withoutRecord(text)
+	r.traceOrder(text)
+	r.check(incompleteLeader, text, 0)
+}
+
+// incompleteLeader is a row in the table of the violations. That violation arises at an election or at a commit of a
+// leader, although its evidence may include later appends.
+var incompleteLeader = form("time of a violation", `I10, leader completeness: UNTIL<`, func(f *facts, s said) bool {
+	return slices.ContainsFunc(f.nodes, func(node string) bool {
+		commits := f.find(node, invariants.Commit, s.to, s.to)
+		isOfLeader := func(e traced) bool { return e.Role == "leader" }
+		return f.wasElected(node, 0, s.to, s.to) || slices.ContainsFunc(commits, isOfLeader)
+	})
+})
+
+var traceLink = regexp.MustCompile(`href="(nodes/n\d+/trace[^"#]*)#L(\d+)"`)
+
+// traceOrder checks that each table of a page has the events of a node in the order of its trace.
+func (r *reading) traceOrder(page string) {
+	for table := range strings.SplitSeq(page, "<table") {
+		table, _, _ = strings.Cut(table, "</table>")
+		last := make(map[string]int)
+		// The link to the lines that a cell omits comes after its marked lines.
+		for _, link := range traceLink.FindAllStringSubmatch(strings.ReplaceAll(table, `"missing" href`, ""), -1) {
+			file := link[1]
+			line, _ := strconv.Atoi(link[2]) // The pattern has only digits.
+			r.expect(last[file] <= line, "order of a trace", fmt.Sprintf("%s: line %d follows %d", file, line, last[file]))
+			last[file] = line
+		}
+	}
 }
 
 var fileName = regexp.MustCompile(`[\w-]+\.jsonl?`)
@@ -109,9 +141,7 @@ func (r *reading) summaries() {
 	for _, result := range r.run.Results {
 		r.withoutRecord(result.Summary)
 		for _, c := range counts {
-			for _, s := range c.read(result.Summary, r.facts.until) {
-				r.expect(c.holds(r.facts, s), c.kind, s.words)
-			}
+			r.check(c, result.Summary, 0)
 		}
 	}
 }

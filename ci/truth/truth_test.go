@@ -60,13 +60,11 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 		}
 		runs = append(runs, run)
 	}
-	plan := harness.DefaultPlan()
 	for _, name := range ruleNames {
 		rule, _ := rules.Named(name) // The simulation refuses an unknown rule.
-		script, limit := checklist.Script(rule, 750*time.Millisecond, true)
-		plan.Seed, plan.Nodes, plan.TimeLimit = 1, rule.Size(), limit
-		simulate(plan, harness.RunOptions{Faults: &schedule.Schedule{Script: script}})
+		simulate(testOf(rule))
 	}
+	plan := harness.DefaultPlan()
 	for seed := range seeds {
 		plan.Seed, plan.Nodes, plan.TimeLimit, plan.Rate = seed+1, 5, 15*time.Second, 20
 		plan.Nemesis = []string{"kill", "partition", "pause", "remove"}
@@ -85,6 +83,23 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 	plan.Nemesis, plan.TimeLimit = harness.DefaultPlan().Nemesis, 7*time.Second
 	simulate(plan, harness.RunOptions{Faults: &written})
 	return runs
+}
+
+// testOf returns the test of a rule.
+func testOf(rule rules.Rule) (harness.Plan, harness.RunOptions) {
+	plan := harness.DefaultPlan()
+	script, limit := checklist.Script(rule, 750*time.Millisecond, true)
+	plan.Seed, plan.Nodes, plan.TimeLimit = 1, rule.Size(), limit
+	return plan, harness.RunOptions{Faults: &schedule.Schedule{Script: script}}
+}
+
+// simulatedRules omits the rules that need a fault which the simulation of the reference node lacks.
+func simulatedRules() []rules.Rule {
+	return lists.Filter(rules.All, func(rule rules.Rule) bool {
+		plan, options := testOf(rule)
+		_, err := options.NewSimulation(plan)
+		return err == nil
+	})
 }
 
 func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
@@ -192,13 +207,14 @@ func (m maker) simulateMutants(names []string) {
 	if err := json.Unmarshal(output, &power); err != nil {
 		m.Fatalf("read the result of checker power: %v", err)
 	}
+	simulated := simulatedRules()
 	for i, mutant := range power.Mutants {
 		command := cmp.Or(mutant.Virtual.Repeat, reports.ShellWord(m.checker)+" simulate --seed="+strconv.Itoa(i+1))
 		place := fmt.Sprintf(" --runs=%s --name=%s", reports.ShellWord(filepath.Join(m.dir, "mutants")), mutant.Name)
 		m.run(m.root, "sh", "-c", command+place)
 		// The test of a rule replaces the workload and the faults.
 		program, _, _ := strings.Cut(command, " simulate")
-		m.run(m.root, "sh", "-c", program+" simulate --seed=1 --rule="+rules.All[i%len(rules.All)].Name+place)
+		m.run(m.root, "sh", "-c", program+" simulate --seed=1 --rule="+simulated[i%len(simulated)].Name+place)
 	}
 }
 
