@@ -52,6 +52,7 @@ func (s *system) Capabilities() systems.Capabilities {
 	can := systems.CapabilitiesOf(s.System)
 	can.Membership, can.Maintain = s, s.Maintain
 	can.SingleChanges, can.Demotes = s.library.SingleChanges, s.library.Demotes
+	can.RemovedMayRun = true
 	if old := s.library.WithoutLeaderLine; old != nil && old.MatchString(s.version) {
 		can.LeaderLine = nil
 	}
