@@ -118,6 +118,12 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 		{"etcd-raft", "joint=explicit demote-by-removal=true state-bytes=1500000", ")&&("},
 		{"etcd-raft", "joint=lasting async-storage-writes=true", ")&&("},
 		{"etcd-raft", "raft-node=true repeat-reads=true streams=true", "raft.node: "},
+		{"etcd-raft", "message-fault=lose", "strikes one MsgAppResp"},
+		{"etcd-raft", "message-fault=duplicate:MsgReadIndexResp", "strikes one MsgReadIndexResp"},
+		{"etcd-raft", "message-fault=overtake", "strikes one MsgApp"},
+		{"hashicorp-raft", "message-fault=lose", "strikes one HeartbeatResponse"},
+		{"hashicorp-raft", "message-fault=duplicate:Heartbeat", "strikes one Heartbeat"},
+		{"hashicorp-raft", "message-fault=overtake:AppendEntriesResponse", "strikes one AppendEntriesResponse"},
 		{"dragonboat", "concurrent-machine=true snappy=true pre-vote=false", "became candidate"},
 	} {
 		t.Run(c.system+" "+c.habits, func(t *testing.T) {

@@ -23,6 +23,8 @@ var Library = library.Library{
 		"tight-limits":         {"false", "false", "true"},
 		"raft-node":            {"false", "true"},
 		"repeat-reads":         {"false", "false", "true"},
+		"message-fault": library.MessageFaults("MsgApp", "MsgAppResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgSnap",
+			"MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp", "MsgReadIndex", "MsgReadIndexResp", "MsgTimeoutNow"),
 		// Most tests have streams, which are faster. They are not the default, so that saved tests keep their histories.
 		"streams": append([]string{"false"}, slices.Repeat([]string{"true"}, 15)...),
 	},

@@ -24,6 +24,9 @@ var Library = library.Library{
 		"unindexed-changes":   {"false", "true"},
 		"untargeted-transfer": {"false", "false", "true"},
 		"from-backup":         append(slices.Repeat([]string{"false"}, 7), "true"), // the hooks end at a restore
+		"message-fault": library.MessageFaults("AppendEntries", "AppendEntriesResponse", "Heartbeat",
+			"HeartbeatResponse", "InstallSnapshot", "InstallSnapshotResponse", "RequestVote", "RequestVoteResponse",
+			"RequestPreVote", "RequestPreVoteResponse", "TimeoutNow"),
 	},
 	SingleChanges: true, Demotes: true,
 	WithoutLeaderLine: regexp.MustCompile(`^v1\.([0-2]\.\d+|3\.\d)$`), // the term is in the line since v1.3.10

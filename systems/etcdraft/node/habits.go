@@ -21,10 +21,12 @@ type habits struct {
 	raftNode        bool
 	repeatReads     bool
 	streams         bool
+	messageFault    store.MessageFault
 }
 
 func (h *habits) flags() {
 	h.Flags()
+	h.messageFault.Flag(faultyTypes)
 	store.ChoiceFlag(&h.transition, "joint", "auto: only several changes are joint; otherwise all are, and are left "+
 		"by the library (implicit), by the node (explicit), or by the node after two seconds (lasting)",
 		"auto", "implicit", "explicit", "lasting")

@@ -278,7 +278,8 @@ func (n *node) deliver(ctx context.Context, messages []message) (lost []message,
 // serveReads completes the confirmed reads whose entries are applied.
 func (n *node) serveReads(confirmed []raft.ReadState) {
 	for _, r := range confirmed {
-		if n.habits.repeatReads && n.isConfirmed(r.RequestCtx) {
+		mayBeRepeated := n.habits.repeatReads || n.habits.messageFault.IsOn()
+		if mayBeRepeated && n.isConfirmed(r.RequestCtx) {
 			continue
 		}
 		n.trace.file.add(event{Ev: "readIndex", ID: binary.LittleEndian.Uint64(r.RequestCtx), Index: r.Index})

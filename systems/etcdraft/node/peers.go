@@ -33,6 +33,7 @@ type peers struct {
 	id     uint64 // of this member
 	others store.Links
 	web    *http.Client
+	fault  *store.MessageFault
 	// hasStreams is true if all members use a [stream] instead of HTTP.
 	hasStreams bool
 	// queues has a queue for each member that was ever sent a message. Only send uses it.
@@ -54,7 +55,7 @@ func newPeers(n *node, others store.Links) *peers {
 	return &peers{
 		raft: n.raft, trace: n.trace, id: n.id, others: others, queues: make(map[uint64]*sendQueue),
 		web:        &http.Client{Timeout: sendLimit, Transport: &http.Transport{DialContext: dialer.DialContext}},
-		hasStreams: n.habits.streams,
+		hasStreams: n.habits.streams, fault: &n.habits.messageFault,
 	}
 }
 
@@ -185,11 +186,16 @@ func (p *peers) receive(ctx context.Context, batch []byte) error {
 		if receiverOf(m) != p.id {
 			continue // for an earlier member on this node, whose vote and log are gone
 		}
-		if err := p.raft.step(ctx, m, func() { p.trace.received(m) }); err != nil {
+		if err := p.stepWithFault(ctx, m); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// step passes a message of another member to the library.
+func (p *peers) step(ctx context.Context, m message) error {
+	return p.raft.step(ctx, m, func() { p.trace.received(m) })
 }
 
 // splitBatch decodes the messages of a batch.

@@ -26,10 +26,12 @@ type habits struct {
 	unindexedChanges   bool
 	untargetedTransfer bool
 	fromBackup         bool
+	messageFault       store.MessageFault
 }
 
 func (h *habits) flags() {
 	h.Flags()
+	h.messageFault.Flag(faultyTypes)
 	store.ChoiceFlag(&h.reads, "reads", "what confirms a read: an entry of the log, Barrier or VerifyLeader",
 		"log", "barrier", "verify")
 	flag.IntVar(&h.logCache, "log-cache", 0, "number of entries in a LogCache; 0: none")

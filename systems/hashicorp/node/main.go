@@ -167,6 +167,10 @@ func (s *server) start(c config) error {
 	if c.habits.groupedApply && canDecode {
 		state = batchingMachine{s.state}
 	}
-	s.raft, err = raft.NewRaft(settings, state, entries, logs, s.snapshots, transport)
+	var messages raft.Transport = transport
+	if c.habits.messageFault.IsOn() {
+		messages = newFaultyTransport(transport, &c.habits.messageFault)
+	}
+	s.raft, err = raft.NewRaft(settings, state, entries, logs, s.snapshots, messages)
 	return err
 }
