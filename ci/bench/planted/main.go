@@ -1,7 +1,7 @@
 // Command planted compares how well builds of the checker find bugs that were planted in hashicorp/raft and etcd-raft.
 // It commits each bug on a branch of its library, and searches that working copy as a maintainer would.
 //
-//	go run ./ci/bench/planted [-bugs FILE] [-run REGEXP] [-seeds 3] [-rename] [-out DIR] CHECKER...
+//	go run ./ci/bench/planted [-bugs FILE] [-run REGEXP] [-seeds 3] [-budget 1m] [-rename] [-out DIR] CHECKER...
 //
 // It prints a row for each search. The seconds end with the first finding, or with the last test if none counts. A
 // finding counts only if the same test has no violation without the bug.
@@ -37,6 +37,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
@@ -47,6 +48,7 @@ var (
 	bugFile = flag.String("bugs", "ci/bench/planted/development.yaml", "`files` with the bugs, separated by commas")
 	pattern = flag.String("run", "", "search only the bugs whose name or system matches this `regexp`")
 	seeds   = flag.Int("seeds", 3, "`number` of searches for each bug and checker")
+	budget  = flag.Duration("budget", time.Minute, "`duration` of each search of a library")
 	renames = flag.Bool("rename", false, "also rename all local variables and unexported functions of the library")
 	bisects = flag.Bool("bisect", false, "hide each bug among harmless commits, and measure checker bisect")
 	nights  = flag.Bool("nights", false, "play ten nights with four bugs, and measure checker nightly")

@@ -44,6 +44,7 @@ type measurement struct {
 // measure searches the working copy. flags are further flags for the search.
 func (s search) measure(ctx context.Context, flags ...string) (measurement, error) {
 	args := []string{"simulate", "--system", s.system, "--system-version", ".", "--known", "shipped"}
+	args = append(args, "--budget", budget.String())
 	if s.isReal {
 		args = []string{"explore", "--system", referenceFile, "--budget", "3m"}
 	}
