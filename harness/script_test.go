@@ -14,7 +14,7 @@ import (
 
 func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	plan := DefaultPlan()
-	plan.Nodes = rule.Size()
+	plan.Nodes = rule.Sizes()[0]
 	plan.Seed = seed
 	plan.TimeLimit = 2 * time.Minute
 	plan.RecoveryLimit = drawnRecoveryLimit

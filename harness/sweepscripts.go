@@ -64,7 +64,7 @@ func (s *Sweep) scripted(rule rules.Rule, seed uint64) (*Simulation, error) {
 	plan := s.Plan
 	plan.Seed = seed
 	if s.IsSet == nil || !s.set()[plankey.Nodes] || !slices.Contains(rule.Sizes(), plan.Nodes) {
-		plan.Nodes = rule.Size()
+		plan.Nodes = rule.Sizes()[0]
 	}
 	script, limit := checklist.Script(rule, simulatedElection, true)
 	plan.TimeLimit = limit

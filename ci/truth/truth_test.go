@@ -89,7 +89,7 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 func testOf(rule rules.Rule) (harness.Plan, harness.RunOptions) {
 	plan := harness.DefaultPlan()
 	script, limit := checklist.Script(rule, 750*time.Millisecond, true)
-	plan.Seed, plan.Nodes, plan.TimeLimit = 1, rule.Size(), limit
+	plan.Seed, plan.Nodes, plan.TimeLimit = 1, rule.Sizes()[0], limit
 	return plan, harness.RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 
@@ -105,7 +105,11 @@ func simulatedRules() []rules.Rule {
 func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 	testenv.Slow(t)
 	a := newAudit()
-	for _, run := range fewRuns(t, []string{"new-leader-read", "vote-for-complete-log", "snapshot-is-complete"}, 2) {
+	ruleNames := []string{
+		"new-leader-read", "vote-for-complete-log", "snapshot-is-complete", "lease-survives-restart",
+		"late-append+held-messages", "log-is-repaired+demotion-instead",
+	}
+	for _, run := range fewRuns(t, ruleNames, 2) {
 		if err := cmp.Or(a.add(t.Context(), run, "", ""), a.addVariants(t.Context(), run)); err != nil {
 			t.Fatal(err)
 		}

@@ -58,13 +58,25 @@ func (w Writes) keys() []int64 { return lists.Map(w.requests, func(r *request) i
 // Write writes count new keys at a node, and returns at the last acknowledgement. count must be at least 1. The attempt
 // ends if a write does not succeed.
 func (s *Clients) Write(node string, count int) Writes {
+	if s.core.announce(move{kind: writes}).isReplaced {
+		return s.omit(node, count)
+	}
 	w := s.newWrites(node)
 	keys := s.newKeys(count)
 	w.requests = s.completeAll(write, node, keys)
 	if s.core.isActive() {
 		s.noteAcknowledgement(w.requests[count-1])
 	}
-	s.core.tell("%s acknowledges %s", node, describeKeys(keys))
+	s.core.tell("%s acknowledges %s", s.nodes.frontOf(node), describeKeys(keys))
+	return w
+}
+
+// omit returns writes that are never sent, so that the script can go on as if it had made them.
+func (s *Clients) omit(node string, count int) (w Writes) {
+	for range count {
+		w.requests = append(w.requests, &request{node: node, key: s.newKey()})
+	}
+	s.core.tell("the writes of %s at %s are left out", describeKeys(w.keys()), node)
 	return w
 }
 
@@ -103,7 +115,8 @@ func (s *Clients) writeFirst(leader string) {
 
 // Read reads the keys of the attempt at a node, whether or not their writes were acknowledged.
 func (s *Clients) Read(node string) {
-	s.core.tell("the keys are read at %s", node)
+	s.core.announce(move{kind: reads})
+	s.core.tell("the keys are read at %s", s.nodes.frontOf(node))
 	if s.core.cluster.Marks.SharesKey() {
 		s.drain(node)
 		return
@@ -147,7 +160,7 @@ func (s *Clients) drain(node string) {
 func (s *Clients) Glance(node string) {
 	// A delayed round trip between the nodes takes two link delays, and the third one is a margin.
 	const limitInDelays = 3
-	s.core.tell("the keys are read at %s", node)
+	s.core.tell("the keys are read at %s", s.nodes.frontOf(node))
 	requests := s.sendAll(read, node, s.keys[s.attempt.firstKey:])
 	s.core.await(limitInDelays*s.core.linkDelay(), func() bool { return haveEnded(requests) })
 }
@@ -206,9 +219,13 @@ func (s *Clients) TryWrite(node string, elections float64) Writes {
 
 // offer sends count writes of new keys to a node, and returns when they are on their way.
 func (s *Clients) offer(node string, count int) Writes {
+	if s.core.announce(move{kind: writes}).isReplaced {
+		return s.omit(node, count)
+	}
 	w := s.newWrites(node)
 	keys := s.newKeys(count)
-	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets writes of %s, which are left open", node, describeKeys(keys))
+	front := s.nodes.frontOf(node)
+	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets writes of %s, which are left open", front, describeKeys(keys))
 	w.requests = s.sendAll(write, node, keys)
 	return w
 }
@@ -224,12 +241,14 @@ func (s *Clients) Ask(node string) {
 
 // AskSoon is like [Clients.Ask], but returns before the request has arrived.
 func (s *Clients) AskSoon(node string) {
-	s.core.tell("%s gets a read of %s", node, keyName(s.attempt.latest.key))
+	s.core.announce(move{kind: reads})
+	s.core.tell("%s gets a read of %s", s.nodes.frontOf(node), keyName(s.attempt.latest.key))
 	s.sendAll(read, node, []int64{s.attempt.latest.key})
 }
 
 // AskUntilAnswered keeps reading the last acknowledged key at some nodes, so that it gets the very first answer.
 func (s *Clients) AskUntilAnswered(nodes ...string) {
+	s.core.announce(move{kind: reads})
 	s.core.tell("%s is read at %s until there is an answer", keyName(s.attempt.latest.key), lists.And(nodes))
 	s.insist(read, nodes, func() int64 { return s.attempt.latest.key })
 }

@@ -20,6 +20,7 @@ type Cluster struct {
 	ScriptNodes  int
 	ScriptFaults []schedule.Step     // ScriptFaults has one step of each kind that the script needs.
 	Options      []string            // Options names what else the script may use, such as "restarts".
+	Variation    *Variation          // Variation changes the script. It may be nil.
 	NeverLead    []string            // NeverLead lists the witnesses, which vote but never lead.
 	Clock        clock.Clock         // Clock tells the time of the run, which is real or virtual.
 	Seed         uint64              // Seed determines the random choices of the script.
@@ -90,7 +91,7 @@ type Demands struct {
 	Members func(ctx context.Context, leader string, followers []string) (isMet bool)
 	// CatchUp demands that a learner gets what the other nodes have. It may be nil.
 	CatchUp func(ctx context.Context, learner string) (isMet bool)
-	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile. It must not be nil.
+	// IdleCatchUp demands the same of a follower, and sends no request of a client meanwhile. It may be nil.
 	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
 	// Rejoin is like IdleCatchUp, but keeps writing.
 	Rejoin func(ctx context.Context, follower string) follow.Answer

@@ -23,6 +23,8 @@ type core struct {
 	attempt  attempt         // attempt is the outcome of the current attempt so far.
 	misses   int             // misses counts the attempts that have missed their situation.
 	obstacle obstacle        // obstacle says why no further attempt begins, or is noObstacle.
+	// beforeMove lets a [Variation] change the moves. It is nil unless the script is varied.
+	beforeMove func(*move)
 
 	// mu guards the following fields, the keys of [Clients], and the states of requests and faults. It is never held
 	// while time passes.
@@ -89,6 +91,17 @@ func (s *core) isActive() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.attempt.outcome == "" && s.ctx.Err() == nil && s.err == nil
+}
+
+// isVaried reports whether the script is played with a [Variation].
+func (s *core) isVaried() bool { return s.beforeMove != nil }
+
+// announce must be called before a move is made. It returns the move as a [Variation] has changed it.
+func (s *core) announce(m move) move {
+	if s.isVaried() {
+		s.beforeMove(&m)
+	}
+	return m
 }
 
 // May reports whether the script may inject a kind of fault.

@@ -83,6 +83,12 @@ func (f *Fault) note(e histories.Event, now time.Duration) {
 
 // Inject injects a fault, and returns when it has taken effect.
 func (s *Faults) Inject(kind Kind, nodes ...string) *Fault {
+	if kind.stopsNode() {
+		announced := s.core.announce(move{kind: stopsNodes, nodes: nodes, fault: kind})
+		if announced.replacement != nil {
+			return announced.replacement
+		}
+	}
 	f := s.begin(kind, nodes)
 	s.awaitEffect(f)
 	return f

@@ -19,9 +19,9 @@ func (s *core) NeedMajorities() {
 
 // forbid records that a node has done something which the rule forbids, as the formatted text describes. key is
 // [evidence.ScriptViolated] if that is proven, and [evidence.ScriptForbidden] if the setup may explain it. It does
-// nothing if the attempt has ended.
+// nothing if the attempt has ended, or if the script is varied, because the variation may have made it legal.
 func (s *core) forbid(key, node, format string, args ...any) {
-	if s.isActive() {
+	if s.isActive() && !s.isVaried() {
 		s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: key, Node: node, Error: fmt.Sprintf(format, args...)})
 	}
 }

@@ -3,6 +3,7 @@ package moves
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -155,6 +156,9 @@ var DelayGoroutines = Kind{
 	ends:   "the goroutines of %s are no longer delayed",
 }
 
+// maintain lets a node repeat its own maintenance, such as a compaction.
+var maintain = Kind{fault: "maintain", begins: "the maintenance of %s begins", ends: "the maintenance of %s ends"}
+
 // removeForLearner is like [Remove], but adds no sentence to the story when it ends, because
 // [Members.RejoinAsLearner] has already added the node again by then.
 var removeForLearner = Kind{fault: Remove.fault, params: Remove.params, begins: Remove.begins}
@@ -178,6 +182,17 @@ func (k Kind) Step(nodes ...string) schedule.Step {
 // Is reports whether two kinds are the same fault with the same parameters.
 func (k Kind) Is(other Kind) bool {
 	return k.fault == other.fault && maps.Equal(k.params, other.params)
+}
+
+// stopsNode reports whether the fault does nothing but keep a node down or paused.
+func (k Kind) stopsNode() bool {
+	return slices.ContainsFunc([]Kind{Kill, Stop, PowerLoss, Pause}, k.Is)
+}
+
+// ChangesMembers reports whether the fault adds or removes a member, or changes its vote.
+func (k Kind) ChangesMembers() bool {
+	faults := []string{Remove.fault, RemoveRunning.fault, AddVoter.fault, Demote.fault, Promote.fault}
+	return slices.Contains(faults, k.fault)
 }
 
 // With returns a copy of the kind in which a parameter has the given value.

@@ -28,6 +28,11 @@ const winLimit = 10
 // Serve waits until the nodes, which must be a connected quorum, have committed a write, and returns their leader. If
 // nothing reveals the leader, then every node accepts writes, and Serve returns the first of the nodes.
 func (s *Leaders) Serve(nodes ...string) string {
+	if s.core.announce(move{kind: awaitsCommit}).isReplaced && s.core.cluster.Status != nil {
+		if winner := s.TryVictory(winLimit, nodes...); winner != "" {
+			return winner
+		}
+	}
 	return s.tellLeader(nodes, s.awaitCommit(nodes))
 }
 
@@ -69,7 +74,7 @@ func (s *Leaders) tellLeader(nodes []string, leader string) string {
 	}
 	term := s.nodes.ledTerm(leader)
 	s.clients.attempt.latest.term = term
-	s.core.tell("%s leads%s, and commits %s", leader, histories.InTerm(" in term %d", term), committed)
+	s.core.tell("%s leads%s, and commits %s", s.nodes.frontOf(leader), histories.InTerm(" in term %d", term), committed)
 	return leader
 }
 
@@ -175,7 +180,7 @@ func (s *Leaders) AwaitVictory(nodes ...string) string {
 	}
 	winner := s.nodes.awaitLeader(winLimit, nodes)
 	s.core.Expect(winner != "", "%s elected no leader", lists.And(nodes))
-	s.core.tell("%s wins an election", winner)
+	s.core.tell("%s wins an election", s.nodes.frontOf(winner))
 	return cmp.Or(winner, nodes[0])
 }
 
@@ -185,7 +190,8 @@ func (s *Leaders) TryVictory(elections float64, nodes ...string) string {
 	s.nodes.NeedRoles()
 	winner := s.nodes.awaitLeader(elections, nodes)
 	if winner != "" {
-		s.core.tell("%s wins an election%s", winner, histories.InTerm(" in term %d", s.nodes.ledTerm(winner)))
+		term := s.nodes.ledTerm(winner)
+		s.core.tell("%s wins an election%s", s.nodes.frontOf(winner), histories.InTerm(" in term %d", term))
 	}
 	return winner
 }

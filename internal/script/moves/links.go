@@ -43,23 +43,43 @@ func (s *Links) IsolateAllAndReset() { s.ConnectAndReset() }
 // ConnectAndReset is like [Links.Connect], but what is sent over a cut link is lost, because the next move on the
 // links resets its connection. On a cluster that cannot do that it is [Links.Connect], so a script that depends on the
 // loss lists [Reset] among its faults.
-func (s *Links) ConnectAndReset(nodes ...string) {
-	if !s.core.cluster.Resets {
-		s.Connect(nodes...)
-		return
+func (s *Links) ConnectAndReset(nodes ...string) { s.split(Reset, [][]string{nodes}) }
+
+// Split connects exactly the nodes within each set. There must be at least one set, and a node may be in several.
+func (s *Links) Split(sets ...[]string) { s.split(Partition, sets) }
+
+// split is [Links.Split] with a kind of cut, which is [Partition] or [Reset].
+func (s *Links) split(kind Kind, sets [][]string) {
+	isolated := s.nodes.All()
+	for _, set := range sets {
+		if len(set) > 1 {
+			isolated = schedule.Without(isolated, set)
+		}
 	}
-	s.nodes.placeSpareIn(nodes)
-	s.replacePartition(Reset, s.nodes.pairsBetween(nodes))
-	if len(nodes) == 0 {
-		s.core.tell("all links are cut, and what they carry is lost")
+	resets := kind.Is(Reset)
+	if s.core.announce(move{kind: changesLinks, nodes: isolated}).isReplaced {
+		resets = !resets
+	}
+	s.nodes.placeSpareIn(sets...)
+	if resets && s.core.cluster.Resets {
+		s.loseBetween(sets)
 	} else {
-		s.core.tell("only %s are connected, and what the other links carry is lost", lists.And(nodes))
+		s.holdBetween(sets)
 	}
 }
 
-// Split connects exactly the nodes within each set. There must be at least one set, and a node may be in several.
-func (s *Links) Split(sets ...[]string) {
-	s.nodes.placeSpareIn(sets...)
+// loseBetween cuts the links between sets of nodes, so that what they carry is lost.
+func (s *Links) loseBetween(sets [][]string) {
+	s.replacePartition(Reset, s.nodes.pairsBetween(sets...))
+	if len(sets[0]) == 0 {
+		s.core.tell("all links are cut, and what they carry is lost")
+	} else {
+		s.tellConnected("only " + describeSets(sets) + " are connected, and what the other links carry is lost")
+	}
+}
+
+// holdBetween cuts the links between sets of nodes, so that what they carry arrives when they return.
+func (s *Links) holdBetween(sets [][]string) {
 	cut := s.nodes.pairsBetween(sets...)
 	wanted := Partition.With("pairs", pairList(cut))
 	if active := s.attempt.partition; active != nil && maps.Equal(active.kind.params, wanted.params) {
@@ -67,14 +87,33 @@ func (s *Links) Split(sets ...[]string) {
 	}
 	s.setCuts(cut)
 	switch {
+	case len(cut) == 0 && s.isBlocked():
+		s.tellConnected("the partition ends")
 	case len(cut) == 0:
 		s.core.tell("all nodes are connected")
 	case len(sets[0]) == 0:
 		s.core.tell("all links are cut")
 	default:
-		s.core.tell("only %s are connected", lists.Join(sets, ", and ", lists.And))
+		s.tellConnected("only " + describeSets(sets) + " are connected")
 	}
 }
+
+// tellConnected adds a sentence about connected nodes to the story, and mentions the links that are blocked anyway.
+func (s *Links) tellConnected(sentence string) {
+	if s.isBlocked() {
+		sentence += ", but some messages are still held back or lost"
+	}
+	s.core.tell("%s", sentence)
+}
+
+// isBlocked reports whether a fault other than the partition cuts links, as one of [Links.Block] does.
+func (s *Links) isBlocked() bool {
+	return slices.ContainsFunc(s.faults.attempt.faults, func(f *Fault) bool {
+		return f != s.attempt.partition && f.end != nil && f.kind.fault == Partition.fault
+	})
+}
+
+func describeSets(sets [][]string) string { return lists.Join(sets, ", and ", lists.And) }
 
 // Deafen holds back everything that is sent to a node, while its own messages arrive.
 func (s *Links) Deafen(node string) {
@@ -120,6 +159,22 @@ func (s *Links) BlockSoon(kind Kind, from, to []string) *Fault {
 	return f
 }
 
+// isolate cuts all links of some nodes until the fault is ended, whatever other moves do to the links. The kind is
+// [Partition] or [Reset].
+func (s *Links) isolate(kind Kind, nodes []string) *Fault {
+	members := s.nodes.membersOf(nodes...)
+	pairs := lists.Filter(schedule.AllPairs(s.core.cluster.Nodes), func(pair faultspec.Pair) bool {
+		return slices.Contains(members, pair.From) || slices.Contains(members, pair.To)
+	})
+	kind = kind.With("pairs", pairList(pairs))
+	kind.begins = "all links of %s are cut"
+	kind.ends = "the separate cut of %s ends"
+	f := s.faults.begin(kind, nil) // The pairs take the place of a target.
+	f.nodes = members
+	s.faults.awaitEffect(f)
+	return f
+}
+
 // delayFactors scale the delay of [Links.Delay], indexed by the number of missed attempts. In some systems the measured
 // election includes more than one timeout, so the usual delay is too long, and their leaders lose their lease under it.
 // The retries therefore alternate between shorter delays and the usual one. The last one doubles the delay, in case the
@@ -152,13 +207,24 @@ func (s *Links) DelayLinks(node string, share float64) *Fault {
 // DelayTo delays the messages to a node by the time of some elections. Its own messages are not delayed, so a leader's
 // followers still get its heartbeats in time.
 func (s *Links) DelayTo(node string, elections float64) *Fault {
-	by := max(s.core.timeOf(elections).Round(time.Millisecond), time.Millisecond)
 	pairs := schedule.Between(s.nodes.membersOf(s.nodes.Others(node)...), s.nodes.membersOf(node))
+	return s.delayOneWay(pairs, "to "+node, elections)
+}
+
+// delayFrom is like [Links.DelayTo] for the messages that the node sends.
+func (s *Links) delayFrom(node string, elections float64) *Fault {
+	pairs := schedule.Between(s.nodes.membersOf(node), s.nodes.membersOf(s.nodes.Others(node)...))
+	return s.delayOneWay(pairs, "from "+node, elections)
+}
+
+// delayOneWay delays some links by the time of some elections. route describes them, as in "to n1".
+func (s *Links) delayOneWay(pairs []faultspec.Pair, route string, elections float64) *Fault {
+	by := max(s.core.timeOf(elections).Round(time.Millisecond), time.Millisecond)
 	kind := Delay.With("by", by).With("pairs", pairList(pairs))
 	kind.ends = "" // The usual sentence would name all nodes.
 	f := s.faults.Inject(kind, s.core.cluster.Nodes...)
-	f.ending = "the messages to " + node + " are no longer delayed"
-	s.core.tell("the messages to %s take %s longer", node, by)
+	f.ending = "the messages " + route + " are no longer delayed"
+	s.core.tell("the messages %s take %s longer", route, by)
 	return f
 }
 

@@ -22,7 +22,15 @@ type Members struct {
 // wait, so that a later move can interrupt the change.
 func (s *Members) Request(kind Kind, node string, elections float64) *Fault {
 	s.core.tell(kind.requested, node)
-	return s.faults.begin(kind.With("give-up-after", s.core.timeOf(elections).Round(time.Millisecond)), []string{node})
+	return s.faults.beginOn(kind.With("give-up-after", s.core.timeOf(elections).Round(time.Millisecond)), []string{node})
+}
+
+// change is like [Members.Request], but returns when the change has taken effect. Both change only the one node, even
+// if a varied script has put it into a group.
+func (s *Members) change(kind Kind, node string) *Fault {
+	f := s.faults.beginOn(kind, []string{node})
+	s.faults.awaitEffect(f)
+	return f
 }
 
 // Settle waits until a change of [Members.Request] has taken effect, or was given up and undone, and reports which.
@@ -51,12 +59,12 @@ func (s *Members) Settle(f *Fault) (tookEffect bool) {
 func (s *Members) MakeLearners(nodes ...string) []string {
 	if !s.core.cluster.NoDemotion {
 		for _, node := range nodes {
-			s.faults.Inject(Demote, node)
+			s.change(Demote, node)
 		}
 		return nodes
 	}
 	for _, node := range nodes[1:] {
-		s.faults.Inject(Remove, node)
+		s.change(Remove, node)
 	}
 	s.RejoinAsLearner(nodes[0], func() {})
 	return nodes[:1]
@@ -64,9 +72,9 @@ func (s *Members) MakeLearners(nodes ...string) []string {
 
 // RejoinAsLearner removes a node, calls meanwhile, and then adds the node as a learner without data.
 func (s *Members) RejoinAsLearner(node string, meanwhile func()) {
-	removal := s.faults.Inject(removeForLearner, node)
+	removal := s.change(removeForLearner, node)
 	meanwhile()
-	s.faults.Inject(AddLearner, node)
+	s.change(AddLearner, node)
 	s.faults.End(removal) // Otherwise the end of the learner would remove the node again.
 	s.faults.AwaitHealed(removal)
 }

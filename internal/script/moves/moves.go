@@ -11,6 +11,8 @@
 //
 // Making the moves does not prove that the situation has occurred. So a script also looks into the nodes, and passes
 // what it has found to [Player.Confirm], as an [Observation].
+//
+// Any script can also be played with one thing changed. See [Variation].
 package moves
 
 import (
@@ -48,10 +50,23 @@ type Player struct {
 	Logs      *Logs      // Logs observes which writes a node has stored.
 	Snapshots *Snapshots // Snapshots observes how a node takes a snapshot or catches up.
 	Updates   *Updates   // Updates makes changes whose second execution shows, and repeats them.
+
+	variator *variator // variator is nil unless the script is varied. It is the only part that uses the player.
 }
 
 // New returns a player for a cluster.
 func New(cluster Cluster) *Player {
+	if cluster.Variation == nil {
+		return newPlayer(cluster)
+	}
+	cluster.Demands = Demands{} // The variation may take away what a demand presumes.
+	s := newPlayer(cluster)
+	s.variator = newVariator(s, *cluster.Variation)
+	return s
+}
+
+// newPlayer is like [New], but ignores the variation.
+func newPlayer(cluster Cluster) *Player {
 	cluster.Election = cmp.Or(cluster.Election, time.Second)
 	c := &core{cluster: cluster}
 	nodes := &Nodes{core: c}
@@ -142,7 +157,13 @@ func (s *Player) mayBeginAttempt(lastBegin time.Duration) bool {
 func (s *Player) try(script func(*Player)) attempt {
 	round := histories.Int(int64(s.Round))
 	s.cluster.Record(histories.Event{F: evidence.ScriptEvent, Key: evidence.ScriptBegan, Value: round})
+	if s.variator != nil {
+		s.variator.plan(script)
+	}
 	script(s)
+	if s.variator != nil {
+		s.variator.finish()
+	}
 	// The links stay as they are once a move has missed, so the tail must still be open.
 	s.evenIfMissed(s.Links.checkTail)
 	ended := s.attempt
@@ -223,7 +244,9 @@ func (s *Player) Begin() []string {
 	// Give the followers their parts in the script.
 	followers := s.Nodes.Others(leader)
 	s.Random.Shuffle(len(followers), func(i, j int) { followers[i], followers[j] = followers[j], followers[i] })
-	return s.formGroups(append([]string{leader}, s.Nodes.placeWitnesses(followers)...))
+	parts := s.formGroups(append([]string{leader}, s.Nodes.placeWitnesses(followers)...))
+	s.announce(move{kind: begins})
+	return parts
 }
 
 // formGroups divides nodes into as many groups as the script has nodes, and returns the first node of each. A script

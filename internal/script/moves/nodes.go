@@ -92,6 +92,11 @@ func (s *Nodes) IsUp(node string) follow.Answer {
 	return follow.No
 }
 
+// awaitUp waits for the time of some elections at most, as long as a node is known not to answer.
+func (s *Nodes) awaitUp(node string, elections float64) {
+	s.core.Watch(elections, func() bool { return s.IsUp(node) != follow.No })
+}
+
 // NeedRoles ends a script unless the nodes say who leads.
 func (s *Nodes) NeedRoles() {
 	s.core.require(s.core.cluster.Status != nil, s.adviceForRoles())

@@ -85,9 +85,10 @@ func All(observations ...Observation) (all Observation) {
 // Confirm records the evidence that the situation of the rule has occurred. The rule is blamed only for failures after
 // the first call, so that must precede the move at which a broken system goes wrong. Later calls add conditions.
 //
-// An attempt whose situation is refuted continues to its end, because it may still find another bug.
+// An attempt whose situation is refuted continues to its end, because it may still find another bug. A varied
+// script has no situation, so it records nothing.
 func (s *core) Confirm(observations ...Observation) {
-	if !s.isActive() {
+	if !s.isActive() || s.isVaried() {
 		return
 	}
 	o := All(observations...)

@@ -197,6 +197,9 @@ func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *reques
 	if first := s.tryUnderDelays(f, nodes, nextKey); first != nil {
 		return first
 	}
+	if first := s.tryUnderVariation(f, nodes, nextKey); first != nil {
+		return first
+	}
 	began := s.core.now()
 	// The requests go on for several timeouts after the quorum should have served. With fewer, the checkers might find
 	// no request that began and failed after that time, which is their evidence of the stall.
@@ -207,7 +210,9 @@ func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *reques
 		s.attempt.silence = s.core.now() - began
 		text := fmt.Sprintf("no %s succeeded at %s for %s", f, lists.And(s.nodes.membersOf(nodes...)),
 			words.Duration(s.attempt.silence))
-		s.core.record(evidence.ScriptStalled, text)
+		if !s.core.isVaried() {
+			s.core.record(evidence.ScriptStalled, text)
+		}
 		s.core.Expect(false, "%s", text)
 		s.core.giveUp(stuck)
 	}
@@ -226,6 +231,22 @@ func (s *Clients) tryUnderDelays(f string, nodes []string, nextKey func() int64)
 	first := s.repeat(f, nodes, nextKey, s.core.timeOf(patienceUnderDelays))
 	if first == nil {
 		s.faults.endDelays()
+	}
+	return first
+}
+
+// patienceUnderVariation is how long a quorum gets before a variation is taken for the cause of its silence, in
+// elections.
+const patienceUnderVariation = 5
+
+// tryUnderVariation is like [Clients.tryUnderDelays] for a varied script, whose change may keep a quorum from serving.
+func (s *Clients) tryUnderVariation(f string, nodes []string, nextKey func() int64) *request {
+	if !s.core.isVaried() {
+		return nil
+	}
+	first := s.repeat(f, nodes, nextKey, s.core.timeOf(patienceUnderVariation))
+	if first == nil {
+		s.core.announce(move{kind: stalls})
 	}
 	return first
 }

@@ -59,6 +59,9 @@ const logLag = 200 * time.Millisecond
 // of a snapshot, the attempt has not reached its situation. It is not repeated then, because the same number of writes
 // would not cause a snapshot the next time either.
 func (s *Snapshots) ConfirmSnapshot(c CatchUp) {
+	if s.core.isVaried() {
+		return
+	}
 	var text string
 	s.core.watchFor(logLag, func() bool {
 		text = s.evidenceOfSnapshot(c)
@@ -221,7 +224,7 @@ func (s *Snapshots) NeedRejoin(follower string) Observation {
 func (s *Snapshots) needCatchUp(
 	follower string, demand func(context.Context, string) follow.Answer, present, past string,
 ) Observation {
-	if !s.core.isActive() {
+	if !s.core.isActive() || demand == nil {
 		return Observation{}
 	}
 	s.core.tell("%s has to catch up while %s", follower, present)

@@ -43,10 +43,11 @@ func (s *Nodes) moveSpare(hosts ...string) {
 	s.core.tell("%s now stands for %s", hosts[0], lists.And(next.members))
 }
 
-// expectSpareDoesNotLead ends the attempt if the given leader is the spare.
+// expectSpareDoesNotLead ends the attempt if the given leader is the spare. A varied script goes on, because it needs
+// no particular situation.
 func (s *Nodes) expectSpareDoesNotLead(leader string) {
 	hasWon := leader != "" && leader == s.attempt.spare.node
-	s.core.Expect(!hasWon, "%s was only to complete the majority, but has won an election", leader)
+	s.core.Expect(!hasWon || s.core.isVaried(), "%s was only to complete the majority, but has won an election", leader)
 }
 
 // placeSpareIn must be called before the sets of nodes are connected. It moves the spare to a host that is in each set

@@ -51,7 +51,10 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: table}
 	}
 	summary := fmt.Sprintf("the script %s reached its situation", c.Script.Rule)
-	if reach.Unobserved != "" {
+	switch {
+	case rule.Variation != nil:
+		summary = fmt.Sprintf("the script %s made its change, and so tests no rule", c.Script.Rule)
+	case reach.Unobserved != "":
 		summary = fmt.Sprintf("the script %s made its moves, but its situation is unconfirmed: %s", c.Script.Rule,
 			reach.Unobserved)
 	}

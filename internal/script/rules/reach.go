@@ -59,6 +59,11 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 		return reach
 	}
 
+	if r.Variation != nil {
+		reach.Unobserved = "a varied script has no situation"
+		return reach
+	}
+
 	// The rule is confirmed only if each round has an attempt that observed all of its situation.
 	for round := range r.roundCount() {
 		ofRound := lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round })
@@ -88,7 +93,7 @@ func (r Rule) forbiddenIn(attempts []evidence.Attempt, history []histories.Event
 func (r Rule) firstReached(attempts []evidence.Attempt) Reach {
 	reach := Reach{Why: whyRunEnded}
 	for _, attempt := range attempts {
-		lacksSnapshot := r.Snapshots && !attempt.Has(evidence.ScriptSnapshot)
+		lacksSnapshot := r.Snapshots && r.Variation == nil && !attempt.Has(evidence.ScriptSnapshot)
 		switch {
 		case attempt.Outcome == "":
 			// The run ended during this attempt, so it says nothing.

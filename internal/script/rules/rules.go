@@ -66,6 +66,8 @@ type Rule struct {
 
 	// Cell is the cell whose script this is, or nil for a rule of Raft.
 	Cell *stages.Cell
+	// Variation is the change with which the script of a rule is played, or nil. See [Rule.Varied].
+	Variation *moves.Variation
 
 	// faults lists what the script injects besides partitions.
 	faults []moves.Kind
@@ -99,13 +101,14 @@ func withTopic(topic string, rules []Rule) []Rule {
 // byName returns every script by its name.
 var byName = sync.OnceValue(func() map[string]Rule {
 	named := make(map[string]Rule)
-	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells(), DiskErrorScripts()) {
+	for _, r := range slices.Concat(All, Random, []Rule{Walk}, Cells(), DiskErrorScripts(), VariedScripts()) {
 		named[r.Name] = r
 	}
 	return named
 })
 
-// Named returns the rule with a name: one of [All], [Random], [Cells] or [DiskErrorScripts], or [Walk].
+// Named returns the rule with a name: one of [All], [Random], [Cells], [DiskErrorScripts] or
+// [VariedScripts], or [Walk].
 func Named(name string) (Rule, bool) {
 	r, known := byName()[name]
 	return r, known
@@ -121,7 +124,8 @@ func AwaitsSnapshots(name string) bool {
 
 // Describe fills in the fields of a cluster that say how the script is to be played.
 func (r Rule) Describe(c *moves.Cluster) {
-	c.ScriptFaults = r.Faults()
+	c.ScriptFaults = r.ownFaults()
+	c.Variation = r.Variation
 	if r.Cell == nil {
 		c.ScriptNodes = r.Size()
 	}
@@ -167,7 +171,19 @@ func (r Rule) SizesText() string {
 
 // Faults returns a step for each kind of fault that the script needs.
 func (r Rule) Faults() []schedule.Step {
-	kinds := append([]moves.Kind{moves.Partition}, r.faults...)
+	if r.Variation == nil {
+		return r.ownFaults()
+	}
+	return append(r.ownFaults(), stepsOf(r.Variation.Faults)...)
+}
+
+// ownFaults is like [Rule.Faults], but leaves out the faults of a variation.
+func (r Rule) ownFaults() []schedule.Step {
+	return stepsOf(append([]moves.Kind{moves.Partition}, r.faults...))
+}
+
+// stepsOf returns a step for each kind of fault.
+func stepsOf(kinds []moves.Kind) []schedule.Step {
 	return lists.Map(kinds, func(kind moves.Kind) schedule.Step { return kind.Step() })
 }
 

@@ -1,6 +1,6 @@
 // Package repetitions is the source that plays the rules of Raft again. The checklist plays each rule once, mostly with
 // the default settings. Some bugs need other settings, or other habits, which are the settings that choose among
-// correct implementations, such as the way to confirm reads.
+// correct implementations, such as the way to confirm reads. Other bugs need a script with one thing changed.
 package repetitions
 
 import (
@@ -43,8 +43,11 @@ func (s *Source) Next() (*trial.Test, error) {
 	}
 	rule := s.held[0]
 	s.held = append(s.held[1:], rule)
+	return s.testOf(rule, s.subject.NextScriptSeed()), nil
+}
 
-	seed := s.subject.NextScriptSeed()
+// testOf draws the settings and the habits for a test of a script. It returns nil if the system does not support it.
+func (s *Source) testOf(rule rules.Rule, seed uint64) *trial.Test {
 	random := rand.New(rand.NewPCG(seed, randomStream))
 	// ScriptTest makes snapshots frequent and messages small if the rule says that it needs that. This copy of the rule
 	// asks for each of the two in half of the tests, even if the original does not.
@@ -52,10 +55,10 @@ func (s *Source) Next() (*trial.Test, error) {
 	rule.Batches = rule.Batches || random.IntN(2) == 0
 	t, support := s.subject.ScriptTest(rule, seed)
 	if !support.Works {
-		return nil, nil
+		return nil
 	}
 	t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
-	return &t, nil
+	return &t
 }
 
 // Observe only says whether the test counts. It does not update the checklist, because the search does that at its end

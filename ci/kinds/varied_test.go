@@ -1,0 +1,30 @@
+package kinds
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/virtual"
+)
+
+// Package harness tests the other variations, whose faults the simulator of the reference node has.
+func TestAVariationInjectsItsFaultAndDoesNotAccuseAWholeProgram(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	for name, fault := range map[string]string{
+		"late-append+stop": "term", "log-is-repaired+removal-instead": "remove-running",
+	} {
+		script, _ := rules.Named(name)
+		history := historyOfScript(t, "../../docs/examples/raftnode.yaml", script, nil, script.Sizes()[0], 1)
+		if !slices.ContainsFunc(history, func(e histories.Event) bool { return e.Fault != nil && e.Fault.Name == fault }) {
+			t.Errorf("%s has not injected %s", name, fault)
+		}
+		if reach := script.ReachIn(history); !strings.Contains(reach.Unobserved, "no situation") {
+			t.Errorf("%s should have made its change, and confirmed nothing: %+v", name, reach)
+		}
+	}
+}

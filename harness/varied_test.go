@@ -1,0 +1,105 @@
+package harness
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+)
+
+// playVaried plays a script on the reference node, which must not be accused. It returns nil if the simulator lacks a
+// fault of the script.
+func playVaried(t *testing.T, script rules.Rule, seed uint64) []histories.Event {
+	t.Helper()
+	plan, options := scriptedPlan(script, seed)
+	simulation, err := options.NewSimulation(plan)
+	if err != nil {
+		return nil
+	}
+	run := simulation.judge(t.Context())
+	if run.Status == StatusInvalid || run.Status == StatusFailed {
+		t.Errorf("%s with the seed %d: %s", script.Name, seed, run.Headline)
+	}
+	for _, attempt := range evidence.Attempts(run.history) {
+		claims := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot, evidence.ScriptForbidden,
+			evidence.ScriptViolated, evidence.ScriptStalled)
+		if len(claims) > 0 {
+			t.Errorf("%s is varied, but claims that %s", script.Name, claims[0].Text)
+		}
+	}
+	return run.history
+}
+
+func countMoves(history []histories.Event, text string) (count int) {
+	for _, e := range history {
+		if e.F == evidence.ScriptEvent && strings.Contains(e.Error, text) {
+			count++
+		}
+	}
+	return count
+}
+
+func TestAVariationAddsItsMoveToAScript(t *testing.T) {
+	testenv.Slow(t)
+	for name, move := range map[string]string{
+		"late-append+restart":                      "a restart of",
+		"late-append+power-failure":                "the power of",
+		"snapshot-is-complete+pause-instead":       "is paused",
+		"deposed-leader-read+crash-instead":        "a crash ends",
+		"paused-leader-read+power-failure-instead": "the power of",
+		"log-survives-restart+cut-instead":         "all links of",
+		"log-is-repaired+cut-instead":              "is lost",
+		"leader-is-replaced+late-messages":         "longer",
+		"leader-is-replaced+held-messages":         "are held back",
+		"log-is-repaired+slow-disk":                "fsync",
+		"leader-is-replaced+no-writes":             "wins an election",
+		"log-is-repaired+no-writes":                "are left out",
+		"follower-read+learner":                    "becomes a learner",
+		"log-is-repaired+promotion-instead":        "the promotion of",
+		"log-is-repaired+demotion-instead":         "the demotion of",
+	} {
+		varied, exists := rules.Named(name)
+		if !exists {
+			t.Fatalf("there is no script %s", name)
+		}
+		originalName, _, _ := strings.Cut(name, "+")
+		original, _ := rules.Named(originalName)
+		plan, options := scriptedPlan(original, 1)
+		simulation, err := options.NewSimulation(plan)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if count := countMoves(simulation.judge(t.Context()).history, move); count > 0 {
+			t.Errorf("%s has the move %q without a variation", originalName, move)
+		}
+		history := slices.Concat(playVaried(t, varied, 1), playVaried(t, varied, 2))
+		if countMoves(history, move) == 0 {
+			t.Errorf("%s has no move %q", name, move)
+		}
+	}
+}
+
+func TestNoVariedScriptAccusesTheReferenceNode(t *testing.T) {
+	testenv.Nightly(t)
+	played, changed := 0, 0
+	for i, script := range rules.VariedScripts() {
+		history := playVaried(t, script, uint64(i+1))
+		if history == nil {
+			continue
+		}
+		played++
+		if script.ReachIn(history).Why == "" {
+			changed++
+		} else {
+			t.Logf("%s: %s", script.Name, script.ReachIn(history).Why)
+		}
+	}
+	// The network of some seeds is too bad for a script.
+	if changed < played*8/10 {
+		t.Errorf("only %d of %d scripts made their change", changed, played)
+	}
+}
