@@ -28,14 +28,18 @@ func (c *Checker) CheckFile(ctx context.Context, run *checkers.Run, path string)
 	if err != nil {
 		return checkers.Result{}, err
 	}
-	evidence := &checkers.LinearizabilityEvidence{Keys: len(keys), Methods: make(map[string]int)}
+	evidence := &checkers.LinearizabilityEvidence{Methods: make(map[string]int)}
+	for _, k := range keys {
+		evidence.Failed += k.failed
+	}
+	keys = slices.DeleteFunc(keys, func(k *fileKey) bool { return k.counted == 0 }) // All their operations have failed.
+	evidence.Keys = len(keys)
 	open := make(map[string]*window)
 	informative := 0
 	budget := newBudget(ctx, c.Limits)
 	bySize := func(a, b *fileKey) int { return cmp.Compare(a.counted, b.counted) }
 	for _, k := range slices.SortedStableFunc(slices.Values(keys), bySize) {
 		evidence.Operations += k.counted
-		evidence.Failed += k.failed
 		informative += k.informative
 		until, d := k.undecided(ctx), decision{outcome: search.Linearizable, method: ByValues}
 		if until >= 0 {

@@ -69,13 +69,15 @@ func (c *Checker) Name() string { return "linearizability" }
 func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	c = c.completed()
 	keys := c.byKey(histories.Operations(run.History))
-	evidence := &checkers.LinearizabilityEvidence{Keys: len(keys), Methods: make(map[string]int)}
+	evidence := &checkers.LinearizabilityEvidence{Methods: make(map[string]int)}
 	informative := 0
 	for _, k := range keys {
 		evidence.Operations += k.counted - k.assumed
 		evidence.Failed += len(k.operations) - k.counted
 		informative += k.informative
 	}
+	keys = slices.DeleteFunc(keys, func(k *key) bool { return k.counted == 0 }) // All their operations have failed.
+	evidence.Keys = len(keys)
 	whole, cancel := withTimeout(ctx, c.Limits.Timeout)
 	defer cancel()
 	limits := c.Limits
