@@ -121,13 +121,19 @@ func (c *Checker) committedAs(index uint64, which id, e *Event, n *node) bool {
 	if s.committed == which {
 		return true
 	}
-	other := c.indexEvent(mark{index, s.committedAt})
-	c.violated(CommitSafety, []Event{
-		*e, other, c.versionEvent(index, c.versions.get(index, which)),
-		c.versionEvent(index, c.versions.get(index, s.committed)),
-	},
+	later, earlier := *e, c.indexEvent(mark{index, s.committedAt})
+	laterEntry := c.versionEvent(index, c.versions.get(index, which))
+	earlierEntry := c.versionEvent(index, c.versions.get(index, s.committed))
+	name := n.name
+	// The traces are not always read in order of time, and the first commit has contradicted nothing.
+	if !c.options.OneClock && earlier.Node != name && earlier.Time > later.Time {
+		later, earlier = earlier, later
+		laterEntry, earlierEntry = earlierEntry, laterEntry
+		name = later.Node
+	}
+	c.violated(CommitSafety, []Event{later, earlier, laterEntry, earlierEntry},
 		"%s committed a log that differs, at or before entry %d, from what %s committed in its start %d.",
-		n.name, index, other.Node, other.Incarnation)
+		name, index, earlier.Node, earlier.Incarnation)
 	return false
 }
 

@@ -52,11 +52,14 @@ var partsByInvariant = map[invariants.Invariant]raftPart{
 }
 
 // titleOf returns the title of a violation. A commit index that falls, or that lies beyond the log, does not show that
-// the log has changed.
+// the log has changed. Neither do the commits of two nodes that differ.
 func titleOf(v invariants.Violation) string {
 	isLoneCommit := len(v.Events) == 1 && v.Events[0].Kind == invariants.Commit
 	if v.Invariant == invariants.CommitSafety && (isLoneCommit || v.Commit > 0) {
 		return "Wrong commit index"
+	}
+	if v.Invariant == invariants.CommitSafety && len(v.Events) > 1 && v.Events[0].Node != v.Events[1].Node {
+		return "Conflicting commit"
 	}
 	return cmp.Or(partsByInvariant[v.Invariant].title, v.Name)
 }

@@ -2,7 +2,9 @@ package traces
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/invariants"
@@ -20,5 +22,20 @@ func (c *Invariants) checkObserved(ctx context.Context, run *check.Run) check.Re
 	slices.Sort(unobservable)
 	evidence.Unsupported = unobservable
 	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(unobservable, i) })
+	for i := range evidence.Report.Violations {
+		rewordTruncation(&evidence.Report.Violations[i])
+	}
 	return judgeInvariants(evidence, ctx)
+}
+
+// rewordTruncation says less about a truncation, because the hooks do not see the log. They only conclude from a later
+// answer that a node has replaced entries, although it may have kept them.
+func rewordTruncation(v *invariants.Violation) {
+	at := slices.IndexFunc(v.Events, func(e invariants.Event) bool { return e.Kind == invariants.Truncate })
+	if at < 0 {
+		return
+	}
+	from := v.Events[at].From
+	v.Explanation = strings.Replace(v.Explanation, fmt.Sprintf("truncated its log from entry %d on", from),
+		fmt.Sprintf("acted as if its entries from %d on had been replaced", from), 1)
 }
