@@ -52,7 +52,7 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table stri
 	const indent = "    " // The table must fit into 80 columns.
 	var text strings.Builder
 	rows := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(rows, indent+"fault\ttimes\ton the leader\tactive\toperations")
+	fmt.Fprintln(rows, indent+"fault\ttimes\ton last-seen leader\tuntil heal\toperations")
 	total := 0
 	for _, f := range e.Faults {
 		total += f.Landed
@@ -100,7 +100,7 @@ func whatPrevented(skipped, late int) string {
 		reasons = append(reasons, fmt.Sprintf("other active faults prevented %d", skipped))
 	}
 	if late > 0 {
-		reasons = append(reasons, fmt.Sprintf("%d had no effect before the run ended", late))
+		reasons = append(reasons, fmt.Sprintf("%d did not take full effect before the run ended", late))
 	}
 	if len(reasons) == 0 {
 		return ""

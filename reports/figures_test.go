@@ -16,9 +16,9 @@ func TestTheTerminalShowsTheCoverageAsATable(t *testing.T) {
 		},
 	}}
 	const want = `
-    fault      times  on the leader        active  operations
-    kill       2      1                    3.9 s   210
-    partition  3      3 (2 in a minority)  5.0 s   352
+    fault      times  on last-seen leader  until heal  operations
+    kill       2      1                    3.9 s       210
+    partition  3      3 (2 in a minority)  5.0 s       352
 `
 	if summary, table := new(Run).figures(result); summary != "5 faults took effect" || "\n"+table != want {
 		t.Errorf("%s\n%s", summary, table)
@@ -40,7 +40,7 @@ func TestTheTerminalSaysWhyFewerFaultsTookEffectThanWerePlanned(t *testing.T) {
 	} {
 		run.History = append(run.History, histories.Event{Process: histories.Nemesis, Fault: &fault})
 	}
-	const want = "1 of 4 planned faults took effect (other active faults prevented 1, and 2 had no effect before the run ended)"
+	const want = "1 of 4 planned faults took effect (other active faults prevented 1, and 2 did not take full effect before the run ended)"
 	if got := run.effectiveFaults(1); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -177,3 +177,9 @@ func InGroup(group string) string {
 
 // Seconds writes a duration in tenths of a second.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+
+// SecondsAtMost is like [Seconds], but rounds up, so that the result is an upper bound.
+func SecondsAtMost(d time.Duration) string {
+	const step = 100 * time.Millisecond
+	return Seconds((d + step - 1).Truncate(step))
+}

@@ -13,6 +13,7 @@ import (
 
 // LinearizabilityEvidence is the evidence of the linearizability checker.
 type LinearizabilityEvidence struct {
+	// Keys counts the keys of the checked operations.
 	Keys int `json:"keys"`
 	// Operations counts the checked operations of all keys.
 	Operations int `json:"operations"`
@@ -341,7 +342,7 @@ func (e *CoverageEvidence) String() string {
 		if e.LeaderUnknown {
 			onLeader = "leader unknown"
 		}
-		parts[i] = fmt.Sprintf("%s %d× (%s, active for %s, %s)",
+		parts[i] = fmt.Sprintf("%s %d× (%s, %s until its healing began, with %s)",
 			f.Title(), f.Landed,
 			onLeader, Seconds(f.InForce), words.Plural(f.During, "concurrent operation"))
 		if f.LeaderInMinority > 0 {

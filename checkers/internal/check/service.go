@@ -118,12 +118,14 @@ func JudgeServing(e *ServingEvidence, nodes int) Result {
 		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no %s succeeded for %s (%s to %s); "+
 			"the limit is %s", lists.And(s.Quorum), nodes, missing, Seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
 	case e.Judged > 0:
-		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", Seconds(e.Slowest), e.Bound)
+		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", SecondsAtMost(e.Slowest),
+			e.Bound)
 	case e.Longest > e.Bound:
 		return Skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
 	default:
 		return Skipped(NeedLongerFaults, fmt.Sprintf("the faults left no connected quorum alone for longer than the "+
-			"limit, %s (at most %s; the quorum is one of all nodes, even after a removal)", e.Bound, Seconds(e.Longest)), e)
+			"limit, %s (at most %s; the quorum is one of all nodes, even after a removal)", e.Bound,
+			SecondsAtMost(e.Longest)), e)
 	}
 	return result
 }

@@ -54,6 +54,7 @@ func (c *Coverage) Check(_ context.Context, run *check.Run) check.Result {
 	}
 	for i, fault := range evidence.Faults {
 		evidence.Faults[i].Label = labelOf(fault.Name, spans)
+		evidence.Faults[i].InForce, evidence.Faults[i].During = extentOf(fault.Name, spans, run.History)
 	}
 	for _, damage := range excuses.ByFaults(run.Breaches) {
 		if run.Checksums && damage.Detectable {
@@ -89,8 +90,8 @@ type faultSpan struct {
 	inForce time.Duration
 	// inFlight counts the operations that were in flight when it took effect.
 	inFlight int
-	// during counts the operations that were in flight at any time during it.
-	during int
+	// from and to are the positions in the history at which it took effect, and at which its healing began.
+	from, to int
 }
 
 func (s faultSpan) onLeader() bool {
@@ -128,10 +129,38 @@ func faultSpans(events []histories.Event) []faultSpan {
 			fault:    began.Fault,
 			inForce:  ended.Time - began.Time,
 			inFlight: int(invoked[began.Position] - completed[began.Position]),
-			during:   int(invoked[ended.Position] - completed[began.Position]),
+			from:     began.Position,
+			to:       ended.Position,
 		})
 	}
 	return spans
+}
+
+// extentOf returns for how long any fault of one name was active, and how many operations were in flight then. Faults
+// may overlap, and an operation may outlast several, so neither is a sum over the faults.
+func extentOf(name string, spans []faultSpan, events []histories.Event) (inForce time.Duration, operations int) {
+	uncounted := make(map[int]bool)
+	activeUntil := 0
+	for i := range events {
+		for ; len(spans) > 0 && spans[0].from <= i; spans = spans[1:] {
+			if spans[0].fault.Name == name {
+				activeUntil = max(activeUntil, spans[0].to)
+			}
+		}
+		switch e := &events[i]; {
+		case e.Process < 0:
+		case e.Type == histories.Invoke:
+			uncounted[e.Process] = true
+		default:
+			delete(uncounted, e.Process)
+		}
+		if i < activeUntil {
+			inForce += events[min(i+1, len(events)-1)].Time - events[i].Time
+			operations += len(uncounted)
+			clear(uncounted)
+		}
+	}
+	return inForce, operations
 }
 
 // matches reports whether a fault counts for the demand.
@@ -209,9 +238,7 @@ func addSpan(e *check.CoverageEvidence, s faultSpan) {
 	}
 	f := &e.Faults[i]
 	f.Landed++
-	f.InForce += s.inForce
 	f.InFlight += s.inFlight
-	f.During += s.during
 	if s.onLeader() {
 		f.OnLeader++
 	}

@@ -116,3 +116,18 @@ func TestAFaultHasTheNamesThatTheUserGave(t *testing.T) {
 		}
 	}
 }
+
+func TestOverlappingFaultsCountTheirTimeAndOperationsOnce(t *testing.T) {
+	events := make([]histories.Event, 7)
+	for i := range events {
+		events[i] = histories.Event{Time: time.Duration(i) * time.Second, Process: histories.Nemesis}
+	}
+	events[0].Process = 1
+	events[0].Type = histories.Invoke
+	cut := &histories.Fault{Name: "partition"}
+	spans := []faultSpan{{fault: cut, from: 1, to: 3}, {fault: cut, from: 2, to: 4}, {fault: cut, from: 5, to: 6}}
+	inForce, operations := extentOf("partition", spans, events)
+	if inForce != 4*time.Second || operations != 1 {
+		t.Errorf("the faults last %s with %d operations, want 4s and 1", inForce, operations)
+	}
+}

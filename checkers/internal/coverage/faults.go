@@ -118,7 +118,7 @@ func describeOmitted(e *check.FaultsEvidence) string {
 		text += fmt.Sprintf("; skipped because of other active faults: %d", e.Skipped)
 	}
 	if e.Late > 0 {
-		text += fmt.Sprintf("; without effect before the end: %d", e.Late)
+		text += fmt.Sprintf("; not in full effect before the end: %d", e.Late)
 	}
 	return text
 }

@@ -152,7 +152,7 @@ func TestRandomFaultsMayGetIntoEachOthersWay(t *testing.T) {
 		"one of a written schedule":            {[]step{ok, ok, {phase: histories.Missed, beside: killed}}, check.Unknown, "fault 3 (pause of one, n1): did not take effect", 0},
 		"one that cannot be healed":            {[]step{ok, ok, {phase: histories.Stuck, drawn: "all", beside: killed}}, check.Unknown, "not healed", 0},
 		"more than half skipped":               {[]step{ok, skipped, skipped}, check.Unknown, "2 of 3 random faults were skipped", 2},
-		"more than half without time":          {[]step{ok, skipped, late, late}, check.Valid, "skipped because of other active faults: 1; without effect before the end: 2", 1},
+		"more than half without time":          {[]step{ok, skipped, late, late}, check.Valid, "skipped because of other active faults: 1; not in full effect before the end: 2", 1},
 		"all without time":                     {[]step{late, late}, check.Unknown, "before any of 2 random faults began", 0},
 		"everything of one entry of --nemesis": {[]step{ok, ok, ok, {phase: histories.Missed, drawn: "disk", beside: killed}}, check.Unknown, `no fault of "disk" took effect: fault 4 (pause of one, n1): no such process; active then: kill (step 9)`, 1},
 	} {

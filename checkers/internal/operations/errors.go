@@ -115,7 +115,7 @@ func (c *Errors) expected(text string, byFault func(line string) bool) bool {
 }
 
 // varying matches the parts that differ within a kind: addresses, paths, quoted text, words with digits.
-var varying = lazy.Compile(`"[^"]*"|[a-z]+://\S+|\S*\d\S*`)
+var varying = lazy.Compile(`"[^"\s]*"|[a-z]+://\S+|\S*\d\S*`)
 
-// classOf returns the common part of the errors of one kind.
+// classOf returns the common part of the errors of one kind. A quotation with spaces is a message, and not a name.
 func classOf(text string) string { return varying.ReplaceAllString(text, "…") }

@@ -71,3 +71,12 @@ func TestADialThatItsCallerHasCanceledIsNoUnexpectedError(t *testing.T) {
 		}
 	}
 }
+
+func TestQuotedMessagesAreDifferentKindsButQuotedNamesAreNot(t *testing.T) {
+	if classOf(`503: {"error":"no leader is known"}`) == classOf(`503: {"error":"leadership was lost"}`) {
+		t.Error("two messages are of one kind")
+	}
+	if classOf(`the key "a" is locked`) != classOf(`the key "b" is locked`) {
+		t.Error("errors that differ only in a name are of two kinds")
+	}
+}

@@ -88,8 +88,8 @@ func (s *Sessions) judge(run *check.Run, all source) (check.Result, error) {
 		check.Recount(check.Find[*check.FindingsEvidence](result), string(g), n)
 	}
 	if result.Verdict == check.Valid {
-		result.Summary = fmt.Sprintf("all session guarantees hold: %d %s",
-			check.Find[*check.FindingsEvidence](result).Counts[comparedPairs], comparedPairs)
+		result.Summary = fmt.Sprintf("all session guarantees hold in %d comparisons of two operations of a session",
+			check.Find[*check.FindingsEvidence](result).Counts[comparedPairs])
 	}
 	return result, nil
 }

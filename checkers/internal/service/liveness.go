@@ -185,7 +185,7 @@ func judgeRecovery(e *check.LivenessEvidence, since string, slow, undecided []st
 			longest = max(longest, after)
 		}
 		result.Verdict = check.Valid
-		result.Summary = fmt.Sprintf("every node answered within %s of %s", check.Seconds(longest), since)
+		result.Summary = fmt.Sprintf("every node answered within %s of %s", check.SecondsAtMost(longest), since)
 	}
 	return result
 }
@@ -209,8 +209,8 @@ func keysOfFinalReads(events []histories.Event) int {
 	return len(keys)
 }
 
-// firstService returns when a node first served or redirected an operation that was sent after a time, and succeeded.
-// Unlike [recoveryOf], it omits an operation that was retried at another node for any other reason.
+// firstService returns when the first operation succeeded that was sent after a time, and that a node has either served
+// or answered with "not the leader". Unlike [recoveryOf], it omits one that was retried for any other reason.
 func firstService(node string, events []histories.Event, since time.Duration) (at time.Duration, hasServed bool) {
 	isRedirect := func(a histories.Attempt) bool { return a.Node == node && a.Kind == histories.AttemptNotLeader }
 	var pairing histories.Pairing

@@ -62,7 +62,7 @@ func (a *Availability) Check(_ context.Context, run *check.Run) check.Result {
 	writes := writesAmong(all)
 	_, e.WriteShare = outages(writes, end, e.Bound)
 	measureRecoveries(e, run, writes)
-	return check.Result{Verdict: check.Valid, Evidence: e, Summary: describeAvailability(e)}
+	return check.Result{Verdict: check.Valid, Evidence: e, Summary: describeAvailability(e, writes[0])}
 }
 
 // writesAmong returns the operations that need a leader with a quorum, or all of them if the workload has no writes. It
@@ -176,7 +176,13 @@ func wasLeaderTaken(run *check.Run, faults []histories.FaultInterval, effect his
 	})
 }
 
-func describeAvailability(e *check.AvailabilityEvidence) string {
+// describeAvailability takes one of the operations by which the recoveries were measured. It speaks of those and not of
+// the cluster, which may have recovered while the workload sent nothing.
+func describeAvailability(e *check.AvailabilityEvidence, measured histories.Operation) string {
+	success := "successful operation of the workload"
+	if histories.IsUpdate(measured.F, measured.Input) {
+		success = "successful write of the workload"
+	}
 	parts := []string{fmt.Sprintf("available %.1f %% of the time", 100*e.Share)}
 	if len(e.Outages) > 0 {
 		longest := slices.MaxFunc(e.Outages, func(a, b check.Outage) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
@@ -186,11 +192,11 @@ func describeAvailability(e *check.AvailabilityEvidence) string {
 	if len(e.Recoveries) > 0 {
 		slowest := slices.MaxFunc(e.Recoveries, func(a, b check.Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
 		if slowest.AfterHit >= 0 {
-			parts = append(parts, fmt.Sprintf("slowest recovery %s (fault %d, %s)", words.Duration(slowest.AfterHit),
-				slowest.ID, slowest.Title()))
+			parts = append(parts, fmt.Sprintf("the longest time from a fault to a new %s was %s (fault %d, %s)", success,
+				words.Duration(slowest.AfterHit), slowest.ID, slowest.Title()))
 		}
 		if open := lists.Filter(e.Recoveries, func(r check.Recovery) bool { return r.AfterHit < 0 }); len(open) > 0 {
-			parts = append(parts, "the workload ended before a recovery from "+words.Plural(len(open), "fault"))
+			parts = append(parts, "no new "+success+" followed "+words.Plural(len(open), "fault"))
 		}
 	}
 	return strings.Join(parts, "; ")
