@@ -243,7 +243,7 @@ func (n *Nemesis) check(p schedule.Planned) error {
 	}
 	for _, node := range p.Nodes {
 		if n.isDown(node) && p.About().NeedsProcess {
-			return fmt.Errorf("%s is down", node)
+			return fmt.Errorf("%s is down, or is leaving or joining the cluster", node)
 		}
 	}
 	return nil

@@ -51,6 +51,7 @@ func (c *connection) Perform(ctx context.Context, op workloads.Op) clientloop.An
 		c = newClient(c.thread, op.Node, true)
 	}
 	c.answeredBy = ""
+	c.attempts = 0
 	reply, err := workloads.PerformWith(ctx, c.thread.cluster.options.Workload, c, op)
 	return clientloop.Answer{Reply: reply, Err: err, Node: c.home, Attempts: c.attempts, AnsweredBy: c.answeredBy}
 }
