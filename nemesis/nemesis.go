@@ -180,7 +180,8 @@ func (n *Nemesis) runStep(ctx context.Context, s *liveStep, planned Planned) {
 	if err == nil {
 		n.record(planned, histories.TookEffect, proof, nil)
 		n.update(func(now time.Duration) { n.scheduler.Activate(now, &s.Step) })
-		n.config.Say("%s: %sactive after %s", titleOf(planned), n.linksOf(planned), words.Duration(proof.Took))
+		n.config.Say("%s: %sin effect %s after its first command", titleOf(planned), n.linksOf(planned),
+			words.Duration(proof.Took))
 		lines = n.sustain(ctx, fault, planned)
 	} else {
 		if s.Entry != "" && n.run.Err() != nil { // without requests, a random fault of the disk meets nothing

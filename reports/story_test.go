@@ -338,7 +338,7 @@ func TestTheCauseOfAStallIgnoresANodeThatIsCutOff(t *testing.T) {
 			t.Errorf("%s: %+v", statements, c)
 		}
 	}
-	wants(t, written(t, plainText, r), "✗ Since 0.100 s, n3 is cut off. No operation succeeds at n1 and n2")
+	wants(t, written(t, plainText, r), "✗ At least since 0.100 s, n3 is cut off. No operation succeeds at n1 and n2")
 }
 
 func TestThePanelsShowRolesLinksAndCopies(t *testing.T) {

@@ -8,6 +8,9 @@
   phrases: [while it was cut off from a majority, was cut off from a majority,
     "as the leader, although it was cut off from a majority", acknowledged a write,
     but that write is not part of the proof, "likely: the partition was active for the whole operation"]
+- check: internal/run/timeline.CutWhen
+  shows: The last change of the links was verified at that time. It may have begun earlier.
+  phrases: [At least since]
 - check: internal/run/timeline.UnsureWhen
   shows: The history has the injection of the fault, and not yet its end.
   phrases: [The fault, is active, is being healed, is being injected, at most]
@@ -21,6 +24,11 @@
 - check: internal/run/timeline.lacksQuorum
   shows: Faults kept a node whose last status was leader from every majority.
   phrases: [a leader lost its quorum, loses its quorum, lost its quorum]
+
+# Causes
+- check: internal/run/causes.firstFinding
+  shows: Another checker has found a violation that is not later than the failure. No check connects the two.
+  phrases: ["likely: another violation is proven"]
 
 # Roles
 - check: internal/run/timeline.readPolls
@@ -51,7 +59,8 @@
     A rolling restart of %s begins, A rolling upgrade of %s begins, "A crash ends %s, and its disk is erased",
     The first start of %s is postponed, The names of the other nodes do not resolve on %s, The clock of %s is changed,
     disk slow, The disk of %s becomes slow, disk stall, The disk of %s stalls, disk error,
-    The disk of %s returns errors, The files of %s are changed, A transfer of the leadership to %s is requested,
+    The disk of %s has begun to return errors,
+    The files of %s are changed, A transfer of the leadership to %s is requested,
     The maintenance of %s begins, is asked to take over as leader, was asked to take over, a node was asked to stop,
     is asked to stop, was asked to stop, a node was paused, is paused, was paused, a clock was changed,
     a maintenance began, begins its maintenance, began its maintenance, a transfer began, has its clock changed,
@@ -96,9 +105,10 @@
     sent a snapshot, reports an error with a snapshot, reported an error with a snapshot,
     The index of its snapshot went from %d to %d, gets a new snapshot, got a new snapshot]
 - check: internal/run/timeline.copiesOf
-  shows: One new file of the node has keys that it had before.
-  phrases: [A snapshot looks like that, rewrites its keys to a new file, rewrote its keys to a new file,
-    gets old and new keys in one new file, got old and new keys in one new file]
+  shows: A file of the node that had no keys, and that need not be new, got keys that the node had before.
+  phrases: [A snapshot looks like that, rewrites its keys to a file that had none,
+    rewrote its keys to a file that had none, gets old and new keys in a file that had none,
+    got old and new keys in a file that had none]
 - check: internal/run/timeline.OriginOf
   shows: The node had a sign of a snapshot before its restart, its exit or its wrong answer.
   phrases: [restarts with a snapshot, restarted with a snapshot, restarted from a snapshot,

@@ -158,6 +158,7 @@ func (r *Run) Likely() Cause {
 	c.Began = s.began
 	if c.Checker != "" && c.Checker != s.checker { // an earlier finding is the cause
 		c.Began = min(c.Began, c.At)
+		c.Certainty = strings.Replace(c.Certainty, "proven", "likely: another violation is proven", 1)
 	}
 	if seen := own.inApplication(); seen.Text != "" { // it was observed, which is better than what tests have in common
 		seen.Affected, seen.Began = c.Affected, c.Began
@@ -277,10 +278,9 @@ func (r *Run) scriptViolation(f checkers.Finding) (evidence.Move, bool) {
 
 // twoLeaders returns the cause for two leaders of one term, dated to the first report of the second leader.
 func (r *Run) twoLeaders(f checkers.Finding) Cause {
-	conflict := f.Leaders
-	text := fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(f.Nodes, " and "), conflict.Term)
+	text := fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(f.Nodes, " and "), f.Leaders.Term)
 	c := Cause{Certainty: f.Certainty, At: Untimed}.saying(reported(text))
-	claims := r.Timeline.LeadersOf(conflict.Term)
+	claims := r.Timeline.LeadersOf(f.Leaders.Term)
 	if len(claims) > 1 && claims[1].Seen.Record.Exists() {
 		_, c.At = claims[1].Seen.Record.Span()
 	}

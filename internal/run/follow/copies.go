@@ -7,7 +7,8 @@ import (
 )
 
 // Copy is a file that appeared with keys which the node had stored before, as a snapshot does. A log that is written
-// anew, for example to remove a conflicting tail, is a copy too.
+// anew, for example to remove a conflicting tail, is a copy too. So is a file that was emptied and then got such keys,
+// so a copy need not be a new file.
 type Copy struct {
 	// Fresh are the keys that the node had never stored before. A snapshot that the node has received has some, and one
 	// that it has taken itself has none.

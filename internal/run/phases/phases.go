@@ -225,7 +225,7 @@ func (r *Run) healAndCheck(ctx context.Context) error {
 		return r.readAfterKnownCause(ctx, healed)
 	}
 	if healed {
-		env.Say("all faults healed; final reads on every node")
+		env.Say("no fault is active; final reads on every node")
 	} else {
 		env.Say("final reads on every node")
 	}

@@ -46,8 +46,14 @@ func Files(at time.Duration) Record { return Record{"keys.json", math.MaxInt, at
 // Finding returns the record of a checker's finding, which follows the events of its time.
 func Finding(at time.Duration) Record { return Record{"verdict.json", math.MaxInt, at, at} }
 
-// Outage returns the record of an outage. It precedes the events of the time of its end, which may have ended it.
-func Outage(from, to time.Duration) Record { return Record{"verdict.json", -1, from, to} }
+// Outage returns the record of an outage. It precedes the events of the time of its end, which may have ended it. A
+// failure without a duration follows them instead, as an exit follows the restart that has caused it.
+func Outage(from, to time.Duration) Record {
+	if from == to {
+		return Finding(to)
+	}
+	return Record{"verdict.json", -1, from, to}
+}
 
 // Comparison returns the record of an event that the failed tests of a search have in common.
 func Comparison(at time.Duration) Record { return Record{"run.json", math.MaxInt, at, at} }

@@ -52,3 +52,10 @@ func TestRecordsOfEqualTimeKeepTheOrderOfTheHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutagePrecedesAnEventAtItsEndButAnInstantFollowsIt(t *testing.T) {
+	restart := Event(&histories.Event{Index: 7, Time: time.Second})
+	if Outage(0, time.Second).Compare(restart) >= 0 || Outage(time.Second, time.Second).Compare(restart) <= 0 {
+		t.Error("the order is wrong")
+	}
+}

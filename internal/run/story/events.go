@@ -338,7 +338,7 @@ var faultSentences = map[string]string{
 	"host-clock":      "The clock of %s is changed",
 	"disk slow":       "The disk of %s becomes slow",
 	"disk stall":      "The disk of %s stalls",
-	"disk error":      "The disk of %s returns errors",
+	"disk error":      "The disk of %s has begun to return errors",
 	"file":            "The files of %s are changed",
 	"transfer":        "A transfer of the leadership to %s is requested",
 	"maintain":        "The maintenance of %s begins",

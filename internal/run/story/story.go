@@ -181,7 +181,7 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 		case e.at()-changed < timeline.PollDelay/2:
 			said = statement.New(since, "", now)
 		default:
-			said = statement.New(since, "", "Since "+checkers.Clock(changed)+", "+now)
+			said = statement.New(since, "", "At least since "+checkers.Clock(changed)+", "+now)
 		}
 		links = now + doubts.String()
 		said = said.Then(c.returns(e, events[:i]), e.Statement)

@@ -128,9 +128,9 @@ func TestALinkIsInDoubtWhileAPartitionChangesOrFlaps(t *testing.T) {
 		unsure int
 	}{
 		{steady, 1, "The fault partition is being injected.", 1},
-		{steady, 2, "Since 2.000 s, n1 cannot reach n2.", 0},
+		{steady, 2, "At least since 2.000 s, n1 cannot reach n2.", 0},
 		{steady, 3, "The fault partition is being healed.", 1},
-		{steady, 4, "Since 4.000 s, no link between nodes is cut.", 0},
+		{steady, 4, "At least since 4.000 s, no link between nodes is cut.", 0},
 		{flapping, 2, "The fault partition is active: n1 | n2.", 20},
 	} {
 		answerAt := func(at time.Duration) event {

@@ -139,7 +139,7 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 		return nil
 	}
 	if d, damages := damageBy(f); damages {
-		add(Damage, f.effective, d)
+		add(Damage, f.effective.Since(f.Inject), d)
 	}
 	switch effect := t.Effects.Of(f.Kind); {
 	case effect.Process != histories.ProcessEnded:

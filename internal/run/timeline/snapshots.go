@@ -132,10 +132,10 @@ func (t *Timeline) copiesOf(node string) []Change {
 		shown := statement.Files(c.By).Since(c.After)
 		if len(c.Fresh) == 0 || leads(t.StatusAt(node, c.By)) {
 			return snapshotChange(node, OwnSnapshot, shown,
-				deed{"rewrites its keys to a new file", "rewrote its keys to a new file"}, asInSnapshot)
+				deed{"rewrites its keys to a file that had none", "rewrote its keys to a file that had none"}, asInSnapshot)
 		}
-		return snapshotChange(node, Installation, shown,
-			deed{"gets old and new keys in one new file", "got old and new keys in one new file"}, asInSnapshot)
+		return snapshotChange(node, Installation, shown, deed{"gets old and new keys in a file that had none",
+			"got old and new keys in a file that had none"}, asInSnapshot)
 	})
 }
 

@@ -99,7 +99,7 @@ func (s *Faults) End(f *Fault) {
 	if f.end == nil || !s.core.isActive() {
 		return
 	}
-	if f.kind.ends != "" {
+	if f.kind.ends != "" && s.stateOf(f).effective {
 		s.core.tell(f.kind.ends, lists.And(f.nodes))
 	}
 	if f.ending != "" {

@@ -94,7 +94,7 @@ var (
 		fault:     "remove",
 		params:    schedule.Params{"voters": "2"},
 		begins:    "%s is removed from the cluster",
-		ends:      "%s joins again without data",
+		ends:      "the return of %s without data is requested",
 		requested: "the removal of %s is requested",
 	}
 	RemoveRunning = Kind{
@@ -119,12 +119,12 @@ var (
 	Demote = Kind{
 		fault:     "demote",
 		begins:    "%s becomes a learner",
-		ends:      "%s is promoted",
+		ends:      "the promotion of %s is requested",
 		requested: "the demotion of %s is requested",
 	}
 	// Promote makes a learner a voter. A system has this fault if it has any way to make a learner, so a script also
 	// lists it in order to use [Members.MakeLearners].
-	Promote = Kind{fault: "promote", begins: Demote.ends, requested: "the promotion of %s is requested"}
+	Promote = Kind{fault: "promote", begins: "%s is promoted", requested: Demote.ends}
 	// Transfer is never injected. A script lists it in order to use [Leaders.Transfer], which sends its own request,
 	// because a transfer is allowed to fail.
 	Transfer    = Kind{fault: "transfer"}

@@ -47,7 +47,8 @@ func (s *Members) Settle(f *Fault) (tookEffect bool) {
 		s.core.Expect(false, "the fault %s neither took effect nor was undone", f.kind.fault)
 		s.core.giveUp(stuck)
 	case state.effective:
-		s.core.tell(f.kind.begins, lists.And(f.nodes))
+		// The script may have looked only long after the change.
+		s.core.tell("by now, "+f.kind.begins, lists.And(f.nodes))
 	default:
 		s.core.tell("the change of %s was given up, and the members are as before", lists.And(f.nodes))
 	}

@@ -18,9 +18,9 @@ const (
 
 // fileTexts describes each stage, with a formatting verb for the node.
 var fileTexts = map[SnapshotFile]string{
-	FileWritten:  "%s has written its earlier keys to a new file, which is not yet synced",
-	FileSynced:   "%s has synced a new file with its earlier keys, and has not yet removed them from another one",
-	FileReplaces: "%s has a new file with its earlier keys, and has removed them from another one",
+	FileWritten:  "%s has written its earlier keys to a file that had none, which is not yet synced",
+	FileSynced:   "%s has synced a file with a copy of its earlier keys, and has not yet removed them from another one",
+	FileReplaces: "%s has a file with a copy of its earlier keys, and has removed them from another one",
 }
 
 // Stores returns a function that observes whether the latest snapshot that the node has stored since this call is at

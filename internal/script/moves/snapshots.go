@@ -88,7 +88,7 @@ func (s *Snapshots) evidenceOfSnapshot(c CatchUp) string {
 		return lines[0].quote()
 	}
 	if c.missed.Count() > 0 && arrivedInCopy(s.core.scanFiles(), c) {
-		return c.node + " got " + keyName(c.missed.keys()[0]) + " in a new file, together with its earlier keys"
+		return c.node + " got " + keyName(c.missed.keys()[0]) + " in a file that had no keys, together with its earlier keys"
 	}
 	return ""
 }
