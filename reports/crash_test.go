@@ -186,7 +186,7 @@ func TestACrashAppearsOnceWithTheFilesThatLostData(t *testing.T) {
 			}
 		}
 	}
-	_, logs, _ := strings.Cut(top, "Logs at that time")
+	_, logs, _ := strings.Cut(top, "Excerpt of the logs")
 	wants(t, logs, "from 1.000 s to", `appends entry 7 <span class="when">(at 0.900 s)`, "n2 has exited, with")
 	lacks(t, logs, "wal.go")
 }

@@ -83,7 +83,7 @@ func invariantsSection(e *checkers.InvariantsEvidence) (s Section) {
 		names = append(names, fmt.Sprintf("%s (%s)", i, i.Name()))
 	}
 	if len(names) > 0 {
-		s.Undecided = append(s.Undecided, "not exercised by this run: "+strings.Join(names, ", "))
+		s.Undecided = append(s.Undecided, "not checked in this run: "+strings.Join(names, ", "))
 	}
 	for _, i := range e.Unsupported {
 		s.Undecided = append(s.Undecided, fmt.Sprintf("%s (%s) not checked with this format of traces", i, i.Name()))
@@ -129,9 +129,11 @@ func logsSection(e *checkers.LogsEvidence) Section {
 
 func livenessSection(e *checkers.LivenessEvidence) Section {
 	t := checkers.Table{
-		Title:   "Recovery of each node at the end of the run",
-		Columns: []string{"node", "it served or redirected an operation that succeeded after"},
-		Text: fmt.Sprintf("The times count from %s. The limit of %s begins with the next operation that a node gets.",
+		Title:   "First success at the end of the run, by node",
+		Columns: []string{"node", "an operation that it got succeeded after"},
+		Text: fmt.Sprintf("The times count from %s, even if the clients sent nothing then. The limit of %s begins with "+
+			"the next operation that a node gets. If a node answers that it is not the leader, another one may complete "+
+			"the operation. Only the operations of the clients count, and not the requests of further checks.",
 			clock(e.HealedAt), duration(e.Bound)),
 	}
 	for _, node := range slices.Sorted(maps.Keys(e.Answered)) {
@@ -154,9 +156,9 @@ func servingSection(e *checkers.ServingEvidence) (s Section) {
 		t := checkers.Table{
 			Title: fmt.Sprintf("%s did not serve from %s to %s", strings.Join(silence.Quorum, " "), clock(silence.From),
 				clock(silence.To)),
-			Text: fmt.Sprintf("Since %s these nodes were running and connected. %s %s did not succeed; these are the "+
-				"first that were sent after the limit, %s.", clock(silence.Since), faults, plural(silence.Failed, "operation"),
-				duration(e.Bound)),
+			Text: fmt.Sprintf("At least since %s these nodes were running and connected. %s %s did not succeed; these "+
+				"are the first that were sent after the limit, %s.", clock(silence.Since), faults,
+				plural(silence.Failed, "operation"), duration(e.Bound)),
 			Columns: []string{"node", "operation", "sent", "error"},
 		}
 		for _, op := range silence.Operations {
@@ -179,14 +181,15 @@ func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 		outages.Rows = append(outages.Rows, []string{clock(o.From), clock(o.To), strings.Join(o.Faults, "; ")})
 	}
 	recoveries := checkers.Table{
-		Title: "Recovery after each fault",
-		Text: "Time until a write succeeded that was sent after the fault took effect, or after it was healed. Reads count " +
-			"only in a workload without writes.",
-		Columns: []string{"#", "fault", "took effect", "recovered after", "healed", "recovered after"},
+		Title: "The workload after each fault",
+		Text: "Time until a write of the workload succeeded that was sent after the fault took effect, or after it was " +
+			"healed. It includes any time in which the workload sent none, so the cluster may have recovered earlier. " +
+			"Reads count only in a workload without writes.",
+		Columns: []string{"#", "fault", "took effect", "first success after", "healed", "first success after"},
 	}
 	after := func(d time.Duration) string {
 		if d < 0 {
-			return "not before the workload ended"
+			return "none until the workload ended"
 		}
 		return duration(d)
 	}
@@ -238,8 +241,8 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 		})
 	}
 	t := checkers.Table{Title: "Coverage by kind of fault", Columns: []string{
-		"fault", "took effect", "on the leader as last seen", "leader in minority", "leader in majority", "active",
-		"operations in flight at its start", "operations during it",
+		"fault", "took effect", "on the leader as last seen", "leader in minority", "leader in majority",
+		"time until its healing began", "operations in flight at its start", "operations in that time",
 	}}
 	ofLeader := grouped
 	if e.LeaderUnknown {
@@ -280,6 +283,7 @@ func statisticsSection(e *checkers.Statistics) Section {
 	}
 	phases := checkers.Table{
 		Title: "Throughput of ok operations", Columns: []string{"part of the run", "from", "to", "ok", "ok per second"},
+		Text: "The parts during and between faults may consist of several periods, of which the times are the outer bounds.",
 	}
 	for _, p := range e.Phases {
 		phases.Rows = append(phases.Rows, []string{

@@ -259,12 +259,14 @@ func (f *nodeFiles) readTrace(head *excerptNode, v *excerptView, events []happen
 		return nil, nil
 	}
 	shown := v.detailedPart(head, "trace", file).Lines
+	var marks []int
 	for _, h := range events {
 		if !h.Guilty || h.Node != head.Name || !h.Timed() {
 			continue
 		}
 		// It is not summarized with the events of other entries.
 		shown = slices.DeleteFunc(shown, func(line excerpt.Line) bool { return line.Number > 0 && line.Number == h.Number })
+		marks = append(marks, h.Number)
 		marked := entry{
 			Kind: "trace", At: h.At, Timed: true, Text: "✗ " + h.Text, File: head.Trace, Line: h.Number, Guilty: true,
 		}
@@ -274,7 +276,7 @@ func (f *nodeFiles) readTrace(head *excerptNode, v *excerptView, events []happen
 			lines = append(lines, marked)
 		}
 	}
-	shown = v.summarized(excerpt.OfGroup(shown, v.group))
+	shown = v.summarized(excerpt.OfGroup(shown, v.group), marks)
 	lines = append(entriesOf("trace", head.Trace, shown), lines...)
 	// Events often have the same time, and then only their lines have their order.
 	slices.SortStableFunc(lines, func(a, b entry) int { return cmp.Or(cmp.Compare(a.At, b.At), a.Line-b.Line) })
@@ -296,15 +298,19 @@ func entriesOf(kind, link string, lines []excerpt.Line) []entry {
 	})
 }
 
-// summarized shortens a trace, row by row.
-func (v *excerptView) summarized(lines []excerpt.Line) []excerpt.Line {
+// summarized shortens a trace, row by row. No summary reaches across one of the marked line numbers, because it would
+// show a later event before the marked one.
+func (v *excerptView) summarized(lines []excerpt.Line, marks []int) []excerpt.Line {
 	summarize := excerpt.Summarize
 	if v.Derived {
 		summarize = excerpt.SummarizeDerived
 	}
 	var list []excerpt.Line
 	for len(lines) > 0 {
-		end := slices.IndexFunc(lines, func(line excerpt.Line) bool { return v.row(line.At) != v.row(lines[0].At) })
+		end := slices.IndexFunc(lines, func(line excerpt.Line) bool {
+			isBetween := func(mark int) bool { return lines[0].Number < mark && mark < line.Number }
+			return v.row(line.At) != v.row(lines[0].At) || slices.ContainsFunc(marks, isBetween)
+		})
 		if end < 0 {
 			end = len(lines)
 		}

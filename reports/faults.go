@@ -100,10 +100,10 @@ func (f *faultView) title() string {
 	}
 	text += ", injected at " + clock(f.Inject)
 	if f.HasEffect {
-		text += ", took effect at " + clock(f.TookEffect)
+		text += ", took effect by " + clock(f.TookEffect)
 	}
 	if f.HasEnded {
-		text += ", healed at " + clock(f.Healed)
+		text += ", healed by " + clock(f.Healed)
 	}
 	if f.Trouble != "" {
 		text += "; " + f.Trouble

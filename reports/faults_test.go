@@ -32,7 +32,7 @@ func TestAFaultThatTurnsOutToHaveNoEffectHasNoTimeOfEffect(t *testing.T) {
 		{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.TookEffect}},
 		{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Missed, NoEffect: true}},
 	}}
-	lacks(t, r.faultViews()[0].title(), "took effect at")
+	lacks(t, r.faultViews()[0].title(), "took effect by")
 }
 
 func TestThePlanOfAReportOmitsWhatTheRunHasNotUsed(t *testing.T) {

@@ -45,7 +45,7 @@ func TestALivenessFailureHasAPictureAndTheStacksOfItsSilentNodes(t *testing.T) {
 	lacks(t, written(t, WriteHTML, r), "Stacks of")
 	r.Verdict, r.Results[3].Verdict = "invalid", checkers.Invalid
 	checkers.Find[*checkers.LivenessEvidence](r.Results...).Silent = []string{"n1", "n2", "n4"}
-	above, _, _ := strings.Cut(written(t, WriteHTML, r), "Recovery of each node")
+	above, _, _ := strings.Cut(written(t, WriteHTML, r), "First success at the end of the run")
 	wants(t, above, "<h1>No recovery on n1, n2 and n4", "✗ has not served its", "Stacks of n1", "Stacks of n2", "at Node.append",
 		"><pre>2 × goroutine 8 [sync.Mutex.Lock]:\nmain.(*node).read\n\t/src/node.go:71</pre><pre>goroutine 7 ")
 	lacks(t, above, "Stacks of n3", "Stacks of n4", "force gc", "VM Thread")

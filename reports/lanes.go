@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/internal/leadcount"
 	"github.com/capsize-raft/capsize/reports/pictures"
 )
@@ -22,7 +23,8 @@ type stay struct {
 	Rivals   []string // of a leader: other leaders of its term
 	Led      int      // of a node with several Raft groups: how many it leads
 	state    pictures.State
-	// isInferred is true if the stay begins with a status of another node, and not with one of its own.
+	// isInferred is true if the stay begins with a status of another node or with a change of the faults, which says
+	// nothing new about this node.
 	isInferred bool
 }
 
@@ -48,10 +50,17 @@ func staysOf(
 		last[e.Node] = len(stays)
 		stays = append(stays, stay{Node: e.Node, Status: *e.Status, From: e.Time, To: end, Led: led.By(e.Node)})
 	}
-	for i := range stays {
-		stays[i].judge(claims, faults, effects)
+	var judged []stay
+	for _, s := range stays {
+		s.judge(claims)
+		if s.state == pictures.Silent {
+			judged = append(judged, s.splitByFaults(faults, effects)...)
+		} else {
+			judged = append(judged, s)
+		}
 	}
-	return withFollowers(stays)
+	slices.SortStableFunc(judged, func(a, b stay) int { return cmp.Compare(a.From, b.From) })
+	return withFollowers(judged)
 }
 
 // withFollowers is for a system whose status only says whether a node leads. A node is drawn like a follower for as
@@ -93,12 +102,11 @@ func withFollowers(stays []stay) []stay {
 
 func (s *stay) leads() bool { return s.Status.Up && s.Status.Role == "leader" }
 
-// judge sets the node's state, given those of the others and the faults.
-func (s *stay) judge(claims leaderClaims, faults []faultView, effects histories.FaultEffects) {
+// judge sets the node's state, given those of the others.
+func (s *stay) judge(claims leaderClaims) {
 	switch {
 	case !s.Status.Up:
 		s.state = pictures.Silent
-		s.silencedBy(faults, effects)
 	case s.Led > 0:
 		s.state = pictures.Leader
 	case s.leads():
@@ -115,24 +123,68 @@ func (s *stay) judge(claims leaderClaims, faults []faultView, effects histories.
 	}
 }
 
-// silencedBy finds the faults that were active on the node while it was silent.
-func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
-	var names []string
+// splitByFaults divides the stay of a silent node wherever the faults on it change, so that no part names a fault that
+// began later or had ended.
+func (s *stay) splitByFaults(faults []faultView, effects histories.FaultEffects) (parts []stay) {
+	faults = lists.Filter(faults, func(f faultView) bool { return f.HasEffect && slices.Contains(f.Nodes, s.Node) })
+	var changes []time.Duration
 	for i := range faults {
-		f := &faults[i]
-		if !f.HasEffect || !slices.Contains(f.Nodes, s.Node) || f.TookEffect >= s.To || f.End(s.To) <= s.From ||
-			slices.Contains(names, f.Name) {
-			continue
-		}
-		names = append(names, f.Name)
-		switch process := effects.Of(f.Kind).Process; {
-		case process == histories.ProcessEnded:
-			s.state = pictures.Down
-		case process == histories.ProcessPaused && s.state != pictures.Down:
-			s.state = pictures.Paused
+		changes = append(changes, faults[i].TookEffect, faults[i].healingBegan(s.To), faults[i].End(s.To))
+	}
+	changes = lists.Filter(changes, func(at time.Duration) bool { return s.From < at && at < s.To })
+	slices.Sort(changes)
+	part := *s
+	part.silencedBy(faults, effects)
+	for _, at := range changes {
+		next := *s
+		next.From = at
+		next.silencedBy(faults, effects)
+		next.isInferred = next.state == pictures.Silent
+		if next.Text() != part.Text() {
+			part.To = at
+			parts = append(parts, part)
+			part = next
 		}
 	}
-	s.Cause = short(strings.Join(names, ", "), 30)
+	return append(parts, part)
+}
+
+// silencedBy sets the state of a silent node from the faults that were on it when its stay began. The node is down or
+// paused only if such a fault keeps it so, and its healing has not begun.
+func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
+	names := make(map[pictures.State][]string)
+	for i := range faults {
+		f := &faults[i]
+		if s.From < f.TookEffect || f.End(histories.Forever) <= s.From {
+			continue
+		}
+		state := pictures.Silent
+		switch effect := effects.Of(f.Kind); {
+		case f.healingBegan(histories.Forever) <= s.From:
+		case effect.Process == histories.ProcessEnded && effect.Silences:
+			state = pictures.Down
+		case effect.Process == histories.ProcessPaused:
+			state = pictures.Paused
+		}
+		if !slices.Contains(names[state], f.Name) {
+			names[state] = append(names[state], f.Name)
+		}
+	}
+	switch {
+	case len(names[pictures.Down]) > 0:
+		s.state = pictures.Down
+	case len(names[pictures.Paused]) > 0:
+		s.state = pictures.Paused
+	}
+	s.Cause = short(strings.Join(names[s.state], ", "), 30)
+}
+
+// healingBegan returns when the nemesis began to heal the fault, or limit.
+func (f *faultView) healingBegan(limit time.Duration) time.Duration {
+	if f.HasHeal {
+		return f.Heal
+	}
+	return f.End(limit)
 }
 
 // Text describes the state.

@@ -106,10 +106,10 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 		}
 		name := strings.TrimSpace(fault.Name + " " + cmp.Or(fault.Detail, fault.Whom()))
 		if fault.HasEffect {
-			add("fault", fault.TookEffect, name+" took effect")
+			add("fault", fault.TookEffect, name+" has taken effect")
 		}
 		if fault.HasEnded {
-			add("fault", fault.Healed, name+" healed")
+			add("fault", fault.Healed, name+" has been healed")
 		}
 	}
 	for _, e := range elections {

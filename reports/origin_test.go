@@ -59,7 +59,7 @@ func TestTheElectionBeforeAViolationHasRowsOfItsOwn(t *testing.T) {
 		}
 		rows = append(rows, text)
 	}
-	want := "before | follows\n1.010 s | partition took effect\n2.030 s | n2 is seen to lead term 2 | campaigns\n3.774 s | serves"
+	want := "before | follows\n1.010 s | partition has taken effect\n2.030 s | n2 is seen to lead term 2 | campaigns\n3.774 s | serves"
 	if got := strings.Join(rows, "\n"); got != want {
 		t.Errorf("the rows are:\n%s\nwant:\n%s", got, want)
 	}

@@ -85,7 +85,7 @@ func TestWhatTheNodesWroteStandsSideBySideByTime(t *testing.T) {
 		t.Errorf("what is missing: %q", trouble)
 	}
 	wants(t, written(t, WriteHTML, r), `<a href="nodes/n1/db.log#L2" tabindex="-1">2</a>`, "D: process 9001 → n1: read → 100045 returns, ok", "long before", "this log tells no times", "The proof begins earlier, at 12.290 s",
-		`A: process 9001 → n2: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 took effect")
+		`A: process 9001 → n2: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 has taken effect")
 	lacks(t, written(t, WriteHTML, r), "long after")
 }
 
@@ -95,7 +95,7 @@ func TestARunWithoutFilesHasItsProofAllTheSame(t *testing.T) {
 	page := written(t, WriteHTML, r)
 	wants(t, page, "These 4 operations alone", "no such file", " file)")
 	r.Logs = nil
-	lacks(t, written(t, WriteHTML, r), "Logs at that time")
+	lacks(t, written(t, WriteHTML, r), "Excerpt of the logs")
 }
 
 func TestOnlyFilesOfTheRunAreLinkedTo(t *testing.T) {
@@ -224,7 +224,7 @@ func TestABrokenPromiseOfRaftIsDrawnWithItsCauses(t *testing.T) {
 		t.Errorf("told twice: %q", got)
 	}
 	wants(t, written(t, WriteHTML, r), "Raft's invariant I3, leader elected by a quorum, is violated", "✗ becomes leader of term 2, elected by n1", `href="nodes/n1/trace.jsonl#L2">trace:2`,
-		"1 further example for this invariant<", "nor was it later", "leaders", "not exercised by this run: I14 (snapshots)")
+		"1 further example for this invariant<", "nor was it later", "leaders", "not checked in this run: I14 (snapshots)")
 	r.Traces = nil
 	checkers.Find[*checkers.InvariantsEvidence](r.Results[len(r.Results)-1]).Report.Violations[0].Events[1].Time = 0
 	wants(t, written(t, WriteHTML, r), "✗ becomes leader of term 2, elected by nobody", ">no time<")

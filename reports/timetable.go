@@ -29,7 +29,8 @@ func tablesOf(
 		violations.Rows = append(violations.Rows, []string{clock(v.At), v.Text})
 	}
 	changes := checkers.Table{
-		Title: "Elections and unresponsive nodes", Text: "Changes of the nodes' polled status, and errors in their logs.",
+		Title:   "Elections and unresponsive nodes",
+		Text:    "Changes of the nodes' polled status, the faults that stopped a silent node, and errors in the logs.",
 		Columns: []string{"time", "node", "status"},
 		Rows:    changesOf(stays, signs),
 	}

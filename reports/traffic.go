@@ -36,9 +36,10 @@ func (f *nodeFiles) peerTraffic() *trafficView {
 	if len(f.messages) == 0 || f.run.Verdict != string(checkers.Invalid) {
 		return nil
 	}
-	view := &trafficView{Until: f.run.Cause().Began, File: peerlog.File}
+	began := f.run.Cause().Began
+	view := &trafficView{Until: began + receiptDelay, File: peerlog.File}
 	for _, m := range f.messages {
-		if view.Until-trafficPeriod <= m.At && m.At <= view.Until+receiptDelay {
+		if began-trafficPeriod <= m.At && m.At <= view.Until {
 			view.add(m)
 		}
 	}

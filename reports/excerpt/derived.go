@@ -33,7 +33,7 @@ func DescribeDerived(e invariants.Event) string {
 		return fmt.Sprintf("acts as if its entries from %d on had been replaced", e.From)
 	case invariants.SnapInstall: // It may be the node's own one, which a start has read.
 		return fmt.Sprintf("takes its state from a snapshot at %d", e.Index)
-	case invariants.Append:
+	case invariants.Append, invariants.Commit:
 		return ofDerivedEntries(e, fmt.Sprint(e.Index))
 	}
 	return Describe(e)
@@ -42,6 +42,9 @@ func DescribeDerived(e invariants.Event) string {
 func ofDerivedEntries(e invariants.Event, entries string) string {
 	if e.Kind == invariants.Append {
 		return "acts as if it had " + entries + histories.InTerm(", term %d", e.Term)
+	}
+	if e.Kind == invariants.Commit && e.Role != "leader" {
+		e.Term = 0 // It is the term of the node's last answer, which may be long ago.
 	}
 	return ofEntries(e, entries)
 }

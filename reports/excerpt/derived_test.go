@@ -6,6 +6,19 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
+func TestADerivedTraceHasNoTermForTheCommitOfAFollower(t *testing.T) {
+	for role, want := range map[string]string{
+		"follower": "commits 77 as follower", "leader": "commits 77 as leader, term 1",
+	} {
+		line := Line{Text: `{"seq":1,"inc":1,"node":"n4","ev":"commit","t":1,"i":77,"role":"` + role + `"}`}
+		step, _ := stepOf(line)
+		alone, summary := DescribeDerived(step.Event), SummarizeDerived([]Line{line})[0].Text
+		if alone != want || summary != want {
+			t.Errorf("got %q and %q, want %q", alone, summary, want)
+		}
+	}
+}
+
 func TestADerivedTraceSaysNothingAboutTheDisk(t *testing.T) {
 	lines := []Line{
 		{Text: `{"seq":1,"inc":2,"node":"n1","ev":"boot","t":2,"last":5,"lastTerm":2,"snapIdx":1,"snapTerm":1}`},
