@@ -66,9 +66,9 @@ func (a *audit) add(ctx context.Context, whole *reports.Run, bug, layer string) 
 		if r.run.Verdict == string(checkers.Invalid) {
 			r.failure()
 			r.advice(bug, layer)
-			if (v.hasTraces || v.hidesCandidates) && bug != "" {
-				r.page()
-			}
+		}
+		if v.hasTraces || v.hidesCandidates && bug != "" && r.run.Verdict == string(checkers.Invalid) {
+			r.page()
 		}
 		r.supposedFailures()
 		if v.hasTraces {

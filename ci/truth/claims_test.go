@@ -128,12 +128,19 @@ var claims = []claim{
 		isAhead := func(node string) bool { return f.appliedBy(node, s.to) > f.appliedBy(s.node, s.to) }
 		return slices.ContainsFunc(f.nodes, isAhead)
 	}),
-	form("open links", `(?:Since FROM, )?(?:[Aa]ll nodes are connected|[Nn]o link between nodes is cut)`,
+	form("open links", `(?:[Ss]ince FROM, )?(?:[Aa]ll nodes are connected|[Nn]o link between nodes is cut)`,
 		func(f *facts, s said) bool {
 			isOpen := func(cut []string) bool { return len(cut) == 0 }
 			stayedOpen := s.to-s.from < 2*rounding || lists.All(f.cutsIn(s.from+rounding, s.to-rounding), isOpen)
 			return stayedOpen && slices.ContainsFunc(f.cutsIn(s.to, s.to), isOpen)
 		}),
+	form("beginning of a cut", `[Ss]ince FROM, NODE is cut off`, func(f *facts, s said) bool {
+		isCutOff := f.isCutOff(s.node)
+		stayedCut := s.to-s.from < 2*rounding || lists.All(f.cutsIn(s.from+rounding, s.to-rounding), isCutOff)
+		isExact := strings.HasPrefix(s.words, "Since")
+		beganEarlier := lists.All(f.cutsIn(s.from-2*rounding, s.from), isCutOff)
+		return f.hasProbedLinks(s.to) || stayedCut && !(isExact && beganEarlier)
+	}),
 	form("end of a process", `A crash ends (?:n\d+(?:, | and ))*NODE\.`, wasRunning),
 	form("end of a process", `A crash ends NODE(?:,| and) `, wasRunning),
 	form("end of a process", `NODE was stopped by a fault WHEN`, wasRunning),
@@ -157,7 +164,7 @@ var claims = []claim{
 	}),
 	form("fault of a disk", `disk of NODE becomes slow`, diskFault("slow")),
 	form("fault of a disk", `disk of NODE stalls`, diskFault("stall")),
-	form("fault of a disk", `disk of NODE returns errors|NODE (?:gets|got) errors from its disk`,
+	form("fault of a disk", `disk of NODE (?:returns|has begun to return) errors|NODE (?:gets|got) errors from its disk`,
 		diskFault("", "error", "fsyncgate", "full")),
 	form("place of a loss", `NODE\S* voted for \S+ in term TERM, but lost the vote in a restart`, keptVoteUntilRestart),
 	form("messages of a stall", `FROM to UNTIL, NODE sent OTHER (?:[\w, ]* )?COUNT heartbeats`, func(f *facts, s said) bool {

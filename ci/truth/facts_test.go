@@ -161,6 +161,15 @@ func (f *facts) cutAt(position int) (links []string) {
 	return sorted(lists.Filter(links, func(link string) bool { return !strings.Contains(link, "client") }))
 }
 
+// isCutOff returns a test of whether some cut links include one direction of each link of a node.
+func (f *facts) isCutOff(node string) func(cut []string) bool {
+	return func(cut []string) bool {
+		return lists.All(f.nodes, func(other string) bool {
+			return other == node || slices.Contains(cut, node+">"+other) || slices.Contains(cut, other+">"+node)
+		})
+	}
+}
+
 // hasProbedLinks reports whether a check had cut links without the nemesis by some time, which [facts.cutAt] omits.
 func (f *facts) hasProbedLinks(until time.Duration) bool {
 	requests := evidence.Observations(f.history, evidence.RequestEvent, evidence.IsolationRequested,

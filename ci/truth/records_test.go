@@ -31,6 +31,8 @@ var (
 		`at [\d.]+ s n\d+ exited`, `n\d+ exited at [\d.]+ s`, `n\d+ exits[.,]`, `and the write disappears from`,
 		// A check that finds nothing does not prove that an invariant holds.
 		`satisfy \d+ of Raft's invariants`, `violate none of Raft's invariants`,
+		// A file that gets its first keys may be an old one that was emptied.
+		`(?:keys|k\d+) (?:in|to) (?:a|one) new file`,
 		// A node may pass a request for the members to its leader.
 		`final members were right on`,
 		// A sentence with several answers must say which one it means.
@@ -38,7 +40,8 @@ var (
 	)
 	// unseenByHooks has the statements about a disk or a log, which the hooks in a library do not see.
 	unseenByHooks = anyOf(`persists its vote`, `persisted: term`, `log persisted up to`, `, snapshot at \d+`,
-		`The durable term of`, `has given up its entries`, `accepts \d+(?:–\d+)?(?:, term|;|<)`)
+		`The durable term of`, `has given up its entries`, `accepts \d+(?:–\d+)?(?:, term|;|<)`,
+		`truncated its log from entry`, `as follower, term \d+`)
 	// unseenByTerseStatuses has the role of a follower in a sentence, in a panel and in a table.
 	unseenByTerseStatuses = anyOf(`[:,] n\d+ follower(?: in| with| of|[,.])`, `>follower(?: in term \d+)?<`)
 )
@@ -64,6 +67,7 @@ func (r *reading) page() {
 	text := html.UnescapeString(page.String())
 	r.withoutRecord(text)
 	r.traceOrder(text)
+	r.tables(text)
 	r.check(incompleteLeader, text, 0)
 }
 
@@ -116,7 +120,7 @@ var counts = []claim{
 	form("faults without effect", `not started before the end: COUNT`, func(f *facts, s said) bool {
 		return s.count <= f.countWithout(histories.Inject)
 	}),
-	form("faults without effect", `without effect before the end: COUNT`, func(f *facts, s said) bool {
+	form("faults without effect", `(?:without|not in full) effect before the end: COUNT`, func(f *facts, s said) bool {
 		return s.count <= len(lists.Filter(f.faults, func(step histories.FaultInterval) bool {
 			return step.First(histories.Missed).Happened()
 		}))
@@ -140,6 +144,7 @@ func (f *facts) countWithout(phase histories.Phase) int {
 func (r *reading) summaries() {
 	for _, result := range r.run.Results {
 		r.withoutRecord(result.Summary)
+		r.countOfKeys(result.Summary)
 		for _, c := range counts {
 			r.check(c, result.Summary, 0)
 		}

@@ -119,7 +119,8 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 		"leader of a term", "restart", "written snapshot", "order of equal times", "links in a panel", "open links",
 		"fault of a disk", "silence of a node", "readers in a proof", "end of a process", "service of a node",
 		"situation of a script", "candidate in a panel", "pause of a process", "faults on the leader", "cited file",
-		"claim without a record",
+		"claim without a record", "cause of a silence", "time of a recovery", "service in a table", "count of keys",
+		"beginning of a cut",
 	} {
 		if a.checked[kind] == 0 {
 			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)

@@ -15,13 +15,16 @@ import (
 // This file changes the answers in a valid run. That gives the reports of failures without the build of a mutant.
 
 // addVariants checks the reports that a valid run would get if it had missed a write, had lost one, or had not
-// recovered.
+// recovered, and if its clients or its polls had seen less.
 func (a *audit) addVariants(ctx context.Context, valid *reports.Run) error {
 	valid = withEqualTimes(valid)
 	register := &linearizability.Checker{Object: linearizability.Register}
 	liveness := &checkers.Liveness{Bound: time.Second}
 	variants := []*reports.Run{
 		judged(ctx, valid, withoutLeader(valid), liveness), judged(ctx, valid, withDeadNode(valid), liveness),
+		judged(ctx, valid, withRefusingNode(valid), liveness), judged(ctx, valid, withFailedKey(valid), register),
+		judged(ctx, valid, withIdleClients(valid), new(checkers.Availability)),
+		judged(ctx, valid, withMissedPolls(valid), liveness),
 	}
 	for _, read := range chosenReads(valid.History) {
 		variants = append(variants, judged(ctx, valid, withMissedWrite(valid, read), register),
@@ -124,6 +127,49 @@ func withDeadNode(r *reports.Run) []histories.Event {
 	history[len(history)-2].Final, history[len(history)-1].Final = false, false
 	history[len(history)-1].SetEarlier([]histories.Attempt{histories.AttemptOf(dead, histories.ErrNotSent)})
 	return withFinalRead(history, "unwritten", dead, histories.Event{Type: histories.Fail, Node: dead, Error: "EOF"})
+}
+
+// withRefusingNode lets the second node know no leader, so that a client tries the first one by itself.
+func withRefusingNode(r *reports.Run) []histories.Event {
+	node := r.Nodes[1]
+	history := withFinalRead(untilLastFault(r), "unwritten", node, histories.Event{Type: histories.OK, Node: r.Nodes[0]})
+	history[len(history)-1].SetEarlier([]histories.Attempt{histories.AttemptOf(node, new(histories.NotLeader))})
+	return history
+}
+
+// withFailedKey adds a key whose only operation fails.
+func withFailedKey(r *reports.Run) []histories.Event {
+	failure := histories.Event{Type: histories.Fail, Node: r.Nodes[0], Error: "EOF"}
+	return withFinalRead(slices.Clone(r.History), "unwritten", r.Nodes[0], failure)
+}
+
+// withIdleClients omits the operations in the first half of a run but the very first, as if a check had sent them.
+func withIdleClients(r *reports.Run) []histories.Event {
+	omitted := make(map[int]bool)
+	for i, op := range histories.Operations(r.History) {
+		if i > 0 && op.Call < r.History[len(r.History)-1].Time/2 {
+			omitted[op.Invoked] = true
+			omitted[op.Returned] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(r.History), func(e histories.Event) bool {
+		return e.Process >= 0 && omitted[e.Index]
+	})
+}
+
+// withMissedPolls lets each node miss its polls from a moment before a crash on, as under a high load.
+func withMissedPolls(r *reports.Run) []histories.Event {
+	const moment = 40 * time.Millisecond
+	history := slices.Clone(r.History)
+	for _, e := range r.History {
+		if e.Fault != nil && e.Fault.Phase == histories.TookEffect && e.Fault.Name == "kill" && e.Time > moment {
+			history = append(history, histories.Event{
+				Time: e.Time - moment, Process: histories.Observer, Type: histories.Info, F: "status", Node: e.Fault.Nodes[0],
+				Status: new(histories.Status),
+			})
+		}
+	}
+	return inOrder(history)
 }
 
 // withoutLeader lets each node redirect its reads to the first node, which never answers.

@@ -1,0 +1,137 @@
+package truth
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
+
+// This file has the claims in the tables of a page. The heading of a column says what its cells claim.
+
+var (
+	tableRow  = regexp.MustCompile(`(?s)<tr>.*?</tr>`)
+	tableCell = regexp.MustCompile(`(?s)<t[hd][^>]*>(.*?)</t[hd]>`)
+)
+
+// tables checks each row of the tables that it knows by their headings.
+func (r *reading) tables(page string) {
+	for table := range strings.SplitSeq(page, "<table") {
+		table, _, _ = strings.Cut(table, "</table>")
+		rows := lists.Map(tableRow.FindAllString(table, -1), func(row string) []string {
+			return lists.Map(tableCell.FindAllStringSubmatch(row, -1), func(cell []string) string { return cell[1] })
+		})
+		if len(rows) == 0 {
+			continue
+		}
+		headings := strings.Join(rows[0], "|")
+		for _, row := range rows[1:] {
+			switch {
+			case len(row) != len(rows[0]):
+			case headings == "time|node|status":
+				r.stoppedNode(timeIn(row[0]), row[1], row[2])
+			case strings.HasPrefix(headings, "#|fault|took effect|") && strings.HasSuffix(headings, " after"):
+				r.recoveryTime(rows[0][3], row[2], row[3])
+				r.recoveryTime(rows[0][5], row[4], row[5])
+			case strings.HasPrefix(headings, "node|") && strings.HasSuffix(headings, "succeeded after"):
+				r.service(rows[0][1], row[0], timeIn(row[1]))
+			}
+		}
+	}
+}
+
+// timeIn returns the time or the duration in a cell, or -1 if the cell has neither.
+func timeIn(cell string) time.Duration {
+	d, err := time.ParseDuration(strings.NewReplacer(" min", "m", " ", "").Replace(cell))
+	if err != nil {
+		return -1
+	}
+	return d
+}
+
+// errorOf returns how far a duration on a page may be from the true one, because it has only three digits.
+func errorOf(d time.Duration) time.Duration { return rounding + d/100 }
+
+// stoppedNode checks that each fault in the status of a silent node had taken effect on it, and was not yet healed.
+func (r *reading) stoppedNode(at time.Duration, node, status string) {
+	parts := silentStatus.FindStringSubmatch(status)
+	if parts == nil || strings.HasSuffix(status, "…") {
+		return
+	}
+	for name := range strings.SplitSeq(parts[1], ", ") {
+		isActive := slices.ContainsFunc(r.facts.faults, func(step histories.FaultInterval) bool {
+			began, healed := step.First(histories.TookEffect), step.First(histories.Healed)
+			return began.Happened() && began.Fault.Title() == name && slices.Contains(began.Fault.Nodes, node) &&
+				began.Time <= at+rounding && (!healed.Happened() || at-rounding <= healed.Time)
+		})
+		r.expect(isActive, "cause of a silence", "at "+checkers.Clock(at)+": "+node+" "+status)
+	}
+}
+
+var silentStatus = regexp.MustCompile(`^(?:down: |paused: |no answer, during )(.+)`)
+
+// recoveryTime checks the time from a step of a fault to a success. A cluster has recovered as soon as a leader commits
+// a new entry, whoever has sent it.
+func (r *reading) recoveryTime(heading, stepCell, afterCell string) {
+	from, after := timeIn(stepCell), timeIn(afterCell)
+	if from < 0 || after < 0 {
+		return
+	}
+	holds := slices.ContainsFunc(r.facts.history, func(e histories.Event) bool {
+		return e.Process >= 0 && e.Type == histories.OK && (e.Time-from-after).Abs() <= errorOf(after)
+	})
+	if strings.Contains(heading, "recovered") {
+		holds = holds && !r.facts.commitsNewEntry(from, from+after-reaction)
+	}
+	r.expect(holds, "time of a recovery", stepCell+": "+heading+" "+afterCell)
+}
+
+// commitsNewEntry reports whether a leader has both appended and committed an entry within a period.
+func (f *facts) commitsNewEntry(from, to time.Duration) bool {
+	return slices.ContainsFunc(f.nodes, func(node string) bool {
+		appends := f.find(node, invariants.Append, from, to)
+		return len(appends) > 0 && slices.ContainsFunc(f.find(node, invariants.Commit, from, to), func(e traced) bool {
+			return e.Role == "leader" && e.Index >= appends[0].Index
+		})
+	})
+}
+
+// service checks a node's first success after the last heal. A node has redirected a client only if it named a leader.
+func (r *reading) service(heading, node string, after time.Duration) {
+	found := checkers.Find[*checkers.LivenessEvidence](r.run.Results...)
+	if found == nil || after < 0 {
+		return
+	}
+	isOwn := func(a histories.Attempt) bool {
+		return a.Node == node && (!strings.Contains(heading, "redirected") || strings.Contains(a.Error, "which is"))
+	}
+	holds := slices.ContainsFunc(r.facts.history, func(e histories.Event) bool {
+		isInTime := (e.Time - found.HealedAt - after).Abs() <= errorOf(after)
+		return isInTime && e.Type == histories.OK && (e.Node == node || slices.ContainsFunc(e.EarlierAttempts(), isOwn))
+	})
+	r.expect(holds, "service in a table", node+": "+heading+" "+after.String())
+}
+
+var keyCount = regexp.MustCompile(`\d+ operations? on (\d+) keys? (?:is|are) linearizable`)
+
+// countOfKeys checks that a summary counts no key whose operations have all failed.
+func (r *reading) countOfKeys(summary string) {
+	match := keyCount.FindStringSubmatch(summary)
+	if match == nil {
+		return
+	}
+	keys := make(map[string]bool)
+	for _, op := range histories.Operations(r.facts.history) {
+		if op.Type != histories.Fail || op.Refused {
+			keys[op.Key] = true
+		}
+	}
+	count, _ := strconv.Atoi(match[1]) // The pattern has only digits.
+	r.expect(count <= len(keys), "count of keys", match[0])
+}
