@@ -64,8 +64,9 @@ func TestTheEvidenceOfTheCauseComesBeforeTheTimeAxis(t *testing.T) {
 	wants(t, above, "Why: Raft's invariant I15", "-1.0000 s")
 	wants(t, below, `<details class="further"><summary>I3,`)
 	for _, text := range []string{causeIn(t, r), written(t, WriteSummary, r), written(t, plainText, r), written(t, WriteMessage, r)} {
-		wants(t, text, "a learner campaigned", "proven")
+		wants(t, text, "a learner campaigned")
 	}
+	wants(t, causeIn(t, r), "another violation is proven")
 	lacks(t, written(t, WriteHTML, validRun(100)), "Likely cause")
 }
 

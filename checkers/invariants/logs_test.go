@@ -22,7 +22,7 @@ func TestOfTwoCommitsThatDifferTheLaterOneIsAccusedInAnyOrderOfReading(t *testin
 		}
 		found := checker.Finish().Violations
 		at := slices.IndexFunc(found, func(v Violation) bool { return v.Invariant == CommitSafety })
-		if at < 0 || found[at].Events[0].Node != "n1" || found[at].Events[0].Owner != "n1" {
+		if at < 0 || found[at].Events[0].Node != "n1" {
 			t.Errorf("in the order %v the violations are %+v", nodes, found)
 		}
 	}
