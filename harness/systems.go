@@ -177,7 +177,11 @@ func hasOwnProgram(p *Plan) bool { return p.NodeBinary == "" }
 
 // withPreVote returns a copy of a system whose own program turns PreVote on, unless a setting says otherwise.
 func (s System) withPreVote() System {
-	s.StableLeader = func(p *Plan) bool { return hasOwnProgram(p) && cmp.Or(p.lastSetting("pre-vote"), "true") == "true" }
+	s.StableLeader = func(p *Plan) bool {
+		// A lost or late message can cause an election at any time.
+		hasMessageFault := cmp.Or(p.lastSetting("message-fault"), "false") != "false"
+		return hasOwnProgram(p) && cmp.Or(p.lastSetting("pre-vote"), "true") == "true" && !hasMessageFault
+	}
 	return s
 }
 

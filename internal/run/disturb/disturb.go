@@ -57,6 +57,8 @@ type Session struct {
 	absent map[string]Absence
 	// hasLed holds the nodes that have accepted a transfer of the leadership.
 	hasLed map[string]bool
+	// failedTransfers holds the nodes to which a transfer has failed. See [Session.TakeFailedTransfer].
+	failedTransfers map[string]bool
 }
 
 // Check is a check that needs a session. It reports whether the session can continue.
@@ -68,6 +70,7 @@ func Run(ctx context.Context, m *members.Check, faults []string, checks ...Check
 	s := &Session{
 		Env: m.Env, Members: m, Faults: faults, Random: rand.New(rand.NewPCG(m.ProbeSeed, 0x70726f6265)),
 		stalls: clock.StallMeter{Clock: m.Clock}, absent: make(map[string]Absence), hasLed: make(map[string]bool),
+		failedTransfers: make(map[string]bool),
 	}
 	stopMeasuring := s.stalls.Start()
 	defer stopMeasuring()

@@ -86,7 +86,19 @@ func (s *Session) CanTransfer() bool {
 // Transfer tries for a limited time to make a node the leader.
 func (s *Session) Transfer(ctx context.Context, node string, limit time.Duration) error {
 	s.Record(evidence.Request(evidence.TransferRequested, node))
-	return s.Request(ctx, limit, func(ctx context.Context) error { return s.Members.Transfer(ctx, node) })
+	err := s.Request(ctx, limit, func(ctx context.Context) error { return s.Members.Transfer(ctx, node) })
+	if err != nil {
+		s.failedTransfers[node] = true
+	}
+	return err
+}
+
+// TakeFailedTransfer reports whether a transfer to a node has failed, and forgets that. The leader's request to take
+// over may still be on its way, because TCP repeats it for many seconds, and would then cause one election.
+func (s *Session) TakeFailedTransfer(node string) bool {
+	hasFailed := s.failedTransfers[node]
+	delete(s.failedTransfers, node)
+	return hasFailed
 }
 
 // DemandTransfer transfers the leadership. A system may keep some nodes from leading without saying so, so a result is

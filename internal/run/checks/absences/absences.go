@@ -183,7 +183,7 @@ func CheckStableLeader(ctx context.Context, s *disturb.Session) bool {
 	return s.Demand(ctx, leaderStays, "", situation, func() error {
 		var elections []string
 		wasOverloaded := s.WatchLoad()
-		for range stableTries {
+		for len(elections) < stableTries {
 			leader := s.AwaitLeader(ctx)
 			_, before := s.Observer.Leader()
 			node := disturb.Pick(s.Random, probe.Except(s.Nodes, leader))
@@ -194,10 +194,13 @@ func CheckStableLeader(ctx context.Context, s *disturb.Session) bool {
 			if !s.BringBack(ctx, node) || !s.Sleep(ctx, wait) {
 				return probe.ErrUndecided
 			}
-			_, after := s.Observer.Leader()
+			winner, after := s.Observer.Leader()
 			if before == 0 || during != before || after <= before {
 				setAsideElections(s, elections, wasOverloaded())
 				return nil
+			}
+			if winner == node && s.TakeFailedTransfer(node) {
+				continue // The election may be the late end of that transfer, so another try replaces this one.
 			}
 			elections = append(elections, fmt.Sprintf("from %d to %d for %s", before, after, node))
 		}

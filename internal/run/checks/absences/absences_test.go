@@ -111,3 +111,33 @@ func TestAFollowerThatReturnsMustNotDeposeAStableLeader(t *testing.T) {
 		"no pre-vote": {Want: "invalid a follower that returns deposes the leader", Setup: deposes(3, true)},
 	})
 }
+
+func TestTheLateEndOfAFailedTransferOnlyCostsATry(t *testing.T) {
+	// takesOver lets each follower that returns win an election, until there have been so many.
+	takesOver := func(times int) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			c.Env.StableLeader = true
+			c.Fail(errors.New("no answer"), func(r *probetest.Request) bool { return r.Kind == "transfer" })
+			var absent []string
+			c.OnEvent = func() {
+				returned := absent
+				absent = c.Where((*probetest.Node).IsAbsent)
+				if len(absent) == 0 && len(returned) > 0 && int(c.Term) <= times {
+					c.Elect(returned[0])
+				}
+			}
+		}
+	}
+	failTransfers := func(ctx context.Context, s *disturb.Session) bool {
+		for _, node := range s.Nodes {
+			_ = s.Transfer(ctx, node, time.Second) // Each of them fails.
+		}
+		return true
+	}
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, failTransfers, CheckStableLeader)
+	}, map[string]probetest.Case{
+		"one election":               {Want: "valid no follower was seen to depose the leader$", Setup: takesOver(1)},
+		"an election at each return": {Want: "invalid a follower that returns deposes the leader", Setup: takesOver(100)},
+	})
+}
