@@ -94,6 +94,6 @@ func (f *MessageFault) FateOf(messageType string) Fate {
 // Lateness draws the delay of a late message. Each order of magnitude is equally likely, from the time of the next
 // message to that of several elections.
 func Lateness() time.Duration {
-	const shortest, longest = 5 * time.Millisecond, 5 * time.Second
+	const shortest, longest = 500 * time.Microsecond, 5 * time.Second
 	return time.Duration(float64(shortest) * math.Pow(float64(longest/shortest), rand.Float64()))
 }
