@@ -75,7 +75,7 @@ func TestMessagesForAnEarlierMemberAreIgnored(t *testing.T) {
 				}
 			}
 		}()
-		err = (&peers{raft: d, id: 17003}).receive(ctx, batch)
+		err = (&peers{raft: d, id: 17003, fault: new(store.MessageFault)}).receive(ctx, batch)
 		cancel()
 		if got := <-received; err != nil || got != want {
 			t.Errorf("to %d: %d received, want %d: %v", to, got, want, err)
