@@ -125,3 +125,19 @@ func TestTheFailureOfASearchHasTheOtherFindingsOfItsRun(t *testing.T) {
 	text.failure(1, Failure{Run: invalidRun(100)})
 	lacks(t, text.String(), "  also ", "  earlier ")
 }
+
+func TestNothingIsEarlierThanAViolationWhoseTimeIsUnknown(t *testing.T) {
+	r := crashedRun(t, false)
+	// No poll has seen these two leaders, so only the end of the run bounds their conflict.
+	conflict := checkers.LeaderConflict{Term: 99}
+	leaders := checkers.Result{
+		Checker: "one-leader-a-term", Verdict: checkers.Invalid, Summary: "two leaders",
+		Evidence: &checkers.LeadersEvidence{Conflicts: []checkers.LeaderConflict{conflict}},
+	}
+	exits := r.Results[len(r.Results)-1]
+	r.Results = []checkers.Result{leaders, exits}
+	text := new(terminal)
+	text.failure(1, Failure{Run: r})
+	lacks(t, text.String(), "  earlier ")
+	wants(t, text.String(), "also     exits")
+}

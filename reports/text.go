@@ -79,6 +79,9 @@ func (t *terminal) otherFindings(r *Run) {
 	})
 	seen := func(result *checkers.Result) time.Duration {
 		f := r.firstFinding(result)
+		if f.Seen == 0 && f.To >= r.checked().End() {
+			return histories.Forever // A finding without a time of its own lasts until the end of the run.
+		}
 		return cmp.Or(f.Seen, f.To, histories.Forever)
 	}
 	slices.SortStableFunc(others, func(a, b checkers.Result) int { return cmp.Compare(seen(&a), seen(&b)) })
