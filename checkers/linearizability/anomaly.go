@@ -15,7 +15,10 @@ func (c *Checker) nameAnomaly(found *checkers.Violation, prefix illegalPrefix) {
 	case len(core) == 0 || d.method == ByPorcupine || d.method == BySearch:
 	case d.method == ByRevisions:
 		found.Anomaly = checkers.WrongRevision
-		if later := core[len(core)-1]; later.F == "read" && later.Revision < core[0].Revision {
+		later := core[len(core)-1]
+		// Two answers with a value that was written once differ only in their revisions, so neither is stale.
+		hasSameWrite := later.Output.Equal(core[0].Output) && countWrites(prefix.key.operations, later.Output) == 1
+		if later.F == "read" && later.Revision < core[0].Revision && !hasSameWrite {
 			found.Anomaly = checkers.StaleRead
 		}
 	case d.method == ByOrder && d.core != nil:
@@ -34,6 +37,16 @@ func (c *Checker) nameAnomaly(found *checkers.Violation, prefix illegalPrefix) {
 			found.Subject = &at
 		}
 	}
+}
+
+// countWrites returns how many of the operations may have written a value.
+func countWrites(operations []histories.Operation, value histories.Value) (count int) {
+	for _, op := range operations {
+		if written, writes := writtenValue(op); writes && inOrder(op) && value.Equal(histories.Int(written)) {
+			count++
+		}
+	}
+	return count
 }
 
 // anomalyOf names the reason why the last operation on a list, a set, a counter or a queue is impossible.

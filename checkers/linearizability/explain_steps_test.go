@@ -75,6 +75,22 @@ func TestRevisionsThatGoBackContradictTheOrderOfTime(t *testing.T) {
 	}
 }
 
+func TestAReadWithALowerRevisionIsStaleOnlyIfItCanBeOfAnotherWrite(t *testing.T) {
+	const reads = "p2 n2 read\np2 ok 1\np3 n3 read\np3 ok 1"
+	for writes, want := range map[string]checkers.Anomaly{
+		"p1 n1 write 1\np1 info\n":                         checkers.WrongRevision,
+		"p1 n1 write 1\np1 info\np4 n1 write 1\np4 info\n": checkers.StaleRead,
+	} {
+		events := script(t, writes+reads)
+		events[len(events)-3].Revision = 100
+		events[len(events)-1].Revision = 98
+		v := checkers.Find[*checkers.LinearizabilityEvidence](judged(t, ofRegisters(), events)).Violations[0]
+		if v.Anomaly != want {
+			t.Errorf("after %q the anomaly is %q, want %q", writes, v.Anomaly, want)
+		}
+	}
+}
+
 func TestARefusedCompareAndSwapThatTookEffectIsReported(t *testing.T) {
 	events := script(t, "p1 n1 write 16\np1 ok\np6 n2 cas 16 17\np6 fail")
 	events[3].Refused, events[3].Value, events[3].Attempts = true, histories.Int(17), 2
