@@ -106,7 +106,11 @@ func (f faults) transfer(ctx context.Context, p schedule.Planned) ([]string, err
 		return nil, err
 	}
 	line := to + " leads, as the cluster reports"
-	if p.Leader != "" {
+	switch p.Leader {
+	case "":
+	case to:
+		line += ", but it was already the leader as last seen"
+	default:
 		line += ", instead of " + p.Leader
 	}
 	return []string{line}, nil
