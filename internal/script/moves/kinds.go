@@ -113,18 +113,18 @@ var (
 		fault:     "add",
 		params:    schedule.Params{"as": "learner"},
 		begins:    "%s joins again without data, as a learner",
-		ends:      Demote.ends,
+		ends:      Promote.requested,
 		requested: "the addition of %s as a learner is requested",
 	}
 	Demote = Kind{
 		fault:     "demote",
 		begins:    "%s becomes a learner",
-		ends:      "the promotion of %s is requested",
+		ends:      Promote.requested,
 		requested: "the demotion of %s is requested",
 	}
 	// Promote makes a learner a voter. A system has this fault if it has any way to make a learner, so a script also
 	// lists it in order to use [Members.MakeLearners].
-	Promote = Kind{fault: "promote", begins: "%s is promoted", requested: Demote.ends}
+	Promote = Kind{fault: "promote", begins: "%s is promoted", requested: "the promotion of %s is requested"}
 	// Transfer is never injected. A script lists it in order to use [Leaders.Transfer], which sends its own request,
 	// because a transfer is allowed to fail.
 	Transfer    = Kind{fault: "transfer"}

@@ -194,10 +194,7 @@ func (s *Clients) sendAll(f, node string, keys []int64) []*request {
 // it records the stall, ends the script, and returns nil.
 func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *request {
 	s.expectCandidate(nodes...)
-	if first := s.tryUnderDelays(f, nodes, nextKey); first != nil {
-		return first
-	}
-	if first := s.tryUnderVariation(f, nodes, nextKey); first != nil {
+	if first := s.tryWhileDisturbed(f, nodes, nextKey); first != nil {
 		return first
 	}
 	began := s.core.now()
@@ -219,36 +216,28 @@ func (s *Clients) insist(f string, nodes []string, nextKey func() int64) *reques
 	return first
 }
 
-// patienceUnderDelays is how long a quorum gets before the delays are taken for the cause of its silence, in elections.
-const patienceUnderDelays = 10
+// These say how long a quorum gets before a disturbance is taken for the cause of its silence, in elections.
+const (
+	patienceUnderDelays    = 10
+	patienceUnderVariation = 5
+)
 
-// tryUnderDelays is [Clients.repeat] while goroutines are delayed. It ends the delays if no request succeeds, so that
-// the caller can insist.
-func (s *Clients) tryUnderDelays(f string, nodes []string, nextKey func() int64) *request {
-	if s.faults.attempt.delays == nil {
-		return nil
-	}
-	first := s.repeat(f, nodes, nextKey, s.core.timeOf(patienceUnderDelays))
-	if first == nil {
+// tryWhileDisturbed is [Clients.repeat] while delayed goroutines or the change of a varied script may keep a quorum
+// from serving. It ends each disturbance under which no request succeeds, so that the caller can insist.
+func (s *Clients) tryWhileDisturbed(f string, nodes []string, nextKey func() int64) *request {
+	if s.faults.attempt.delays != nil {
+		if first := s.repeat(f, nodes, nextKey, s.core.timeOf(patienceUnderDelays)); first != nil {
+			return first
+		}
 		s.faults.endDelays()
 	}
-	return first
-}
-
-// patienceUnderVariation is how long a quorum gets before a variation is taken for the cause of its silence, in
-// elections.
-const patienceUnderVariation = 5
-
-// tryUnderVariation is like [Clients.tryUnderDelays] for a varied script, whose change may keep a quorum from serving.
-func (s *Clients) tryUnderVariation(f string, nodes []string, nextKey func() int64) *request {
-	if !s.core.isVaried() {
-		return nil
-	}
-	first := s.repeat(f, nodes, nextKey, s.core.timeOf(patienceUnderVariation))
-	if first == nil {
+	if s.core.isVaried() {
+		if first := s.repeat(f, nodes, nextKey, s.core.timeOf(patienceUnderVariation)); first != nil {
+			return first
+		}
 		s.core.announce(move{kind: stalls})
 	}
-	return first
+	return nil
 }
 
 // repeat repeats the operation f at each of the nodes, with keys from nextKey, and returns the first request that
