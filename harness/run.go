@@ -286,9 +286,12 @@ func (p *resolvedPlan) copySystemFile(dir Directory) error {
 func (r *run) recordEnd(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		r.Update(func(f *Facts) { f.Interrupted = true })
-		if elapsed := r.Recorder.Elapsed(); elapsed > 0 {
+		switch elapsed := r.Recorder.Elapsed(); {
+		case elapsed > 0:
 			r.Note("interrupted after %.1f s: the verdict covers what was recorded until then", elapsed.Seconds())
-		} else {
+		case r.Facts().Virtual: // The clients of a simulation do not use this recorder.
+			r.Note("interrupted during the simulation, which saves its history only when it ends")
+		default:
 			r.Note("interrupted before the clients started: nothing was recorded")
 		}
 	}
