@@ -71,6 +71,16 @@ func TestAStepThatTheEndCanceledIsNoFault(t *testing.T) {
 	}
 }
 
+func TestACanceledStepIsShownIfItWasNotHealed(t *testing.T) {
+	r := invalidRun(100)
+	for _, phase := range []histories.Phase{histories.Missed, histories.Stuck} {
+		r.History = append(r.History, histories.Event{Time: r.end(), Process: histories.Nemesis, Fault: &histories.Fault{
+			ID: 99, Name: "amnesia", Phase: phase, Late: phase == histories.Missed,
+		}})
+	}
+	wants(t, written(t, WriteHTML, r), `<th scope="row">amnesia</th>`, "not healed")
+}
+
 func TestTheTracesMarkTheEventsOfAViolatedInvariant(t *testing.T) {
 	wants(t, written(t, WriteHTML, promiseBroken(t, "n2#2")), `<li class="trace guilty-line">`)
 	lacks(t, written(t, WriteHTML, explained(t)), `<li class="trace guilty-line">`)

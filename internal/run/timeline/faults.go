@@ -89,6 +89,7 @@ func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 		f.ended = record
 	case histories.Stuck:
 		f.Trouble = "not healed: " + words.Short(e.Error, 500)
+		f.Canceled = false // A part of the fault is left, although it has not taken effect.
 	}
 }
 
