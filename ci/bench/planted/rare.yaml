@@ -111,3 +111,27 @@ auto-leave-during-transfer-panics:
   file: raft.go
   old: "r.logger.Debugf(\"not initiating automatic"
   new: "r.logger.Panicf(\"not initiating automatic"
+
+# The following two bugs were written to need a fault of a single message.
+
+# Elections: a candidate counts the votes instead of the voters, so a repeated vote counts twice. It can then win with a
+# minority, beside a rival in the same term.
+repeated-vote-counts-twice:
+  system: etcd-raft
+  file: tracker/tracker.go
+  old: "_, ok := p.Votes[id]\n"
+  new: |
+    _, ok := p.Votes[id]
+    for _, other := range p.VoterNodes() {
+      if _, has := p.Votes[other]; ok && v && !has {
+        id, ok = other, false
+      }
+    }
+
+# Snapshots: a follower accepts a snapshot that is older than its commit index. If such a snapshot arrives again or
+# late, after the follower has compacted its log, the follower returns to an earlier state.
+outdated-snapshot-is-restored:
+  system: etcd-raft
+  file: raft.go
+  old: "if s.GetMetadata().GetIndex() <= r.raftLog.committed {"
+  new: "if s.GetMetadata().GetIndex() == r.raftLog.committed {"
