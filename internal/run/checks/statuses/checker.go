@@ -183,7 +183,7 @@ func (s *Seen) Events(problem error) []histories.Event {
 		end.Key = indexesKnown
 	case isUntested:
 		end.Key = indexesUnchecked
-	case errors.Is(problem, errNeverAhead):
+	case errors.Is(problem, errNeverAhead), errors.Is(problem, errMayBeDamage):
 		end.Key = indexesUnshown
 	}
 	if problem != nil && !isUntested {

@@ -64,11 +64,15 @@ const (
 	pollsInWrite = 50
 )
 
-// These errors of [CheckIndexes] refute nothing.
+// These results of a test of the indexes refute nothing.
 var (
-	errUntested   = errors.New("the indexes could not be tested")
-	errNeverAhead = errors.New("`last` was never seen above `commit`, so it may leave out uncommitted entries")
+	errUntested    = errors.New("the indexes could not be tested")
+	errNeverAhead  = errors.New("`last` was never seen above `commit`, so it may leave out uncommitted entries")
+	errMayBeDamage = errors.New("no status had `commit` above `last` until the violation, which may have caused that")
 )
+
+// errBeyondLog is the error of [CheckIndexes] for a node whose commit index exceeds its last index.
+var errBeyondLog = errors.New("`commit` was above `last`")
 
 // CheckIndexes returns nil if the last index and the commit index of a cluster mean what a [watcher] takes them for,
 // and are recent. seen has the earlier statuses of the cluster.
@@ -161,7 +165,7 @@ func (c Healthy) agree(statuses []histories.Status, before uint64) (having []str
 	for i, s := range statuses {
 		end := max(s.Last, s.Snapshot)
 		if s.Last > 0 && end < s.Commit {
-			return nil, fmt.Errorf("%s reported `commit` %d, but only `last` %d", c.Nodes[i], s.Commit, s.Last)
+			return nil, fmt.Errorf("%w: %s reported `commit` %d, but only `last` %d", errBeyondLog, c.Nodes[i], s.Commit, s.Last)
 		}
 		if end > before {
 			having = append(having, c.Nodes[i])

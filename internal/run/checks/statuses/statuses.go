@@ -10,6 +10,7 @@ package statuses
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,8 @@ type Check struct {
 	endCut       func()
 	hasConcluded atomic.Bool
 	isConfirmed  atomic.Bool
+	// wasWithinLog is true if no commit index had exceeded its last index when a suspicion was confirmed.
+	wasWithinLog atomic.Bool
 }
 
 // maxCuts bounds how often a status that merely lags can disturb a test.
@@ -151,6 +154,7 @@ func (c *Check) conclude(s *suspicion) {
 	switch {
 	case s.State == Confirmed:
 		c.isConfirmed.Store(true)
+		c.locked(func() { c.wasWithinLog.Store(c.watcher.Seen.behind == 0) })
 		c.Record(s.Events()...)
 	case isFirst:
 		// No system promises that a status is current, so only the later ones can turn it into evidence.
@@ -241,21 +245,29 @@ func (c *Check) TestIndexes(ctx context.Context) {
 			return c.Requests.DemandWrite(ctx, c.LeaderFirst(c.Nodes), c.DemandLimit())
 		},
 	}, *seen)
-	if ctx.Err() != nil {
+	switch {
+	case ctx.Err() != nil:
 		problem = errUntested
+	case errors.Is(problem, errBeyondLog) && c.wasWithinLog.Load():
+		problem = fmt.Errorf("%w; %w", problem, errMayBeDamage)
 	}
 	c.Record(seen.Events(problem)...)
 	if isConfirmed && problem != nil && !errors.Is(problem, errUntested) {
-		c.SetAside(excuseOfIndexes(problem), "the statuses suggest a violation, but their indexes are unreliable",
+		c.SetAside(excuseOfIndexes(problem), "the statuses suggest a violation, but their indexes have failed a test",
 			problem.Error())
 	}
 }
 
 // excuseOfIndexes returns the excuse for a confirmed suspicion, given the error of [CheckIndexes]. It proves nothing
 // that no status had an uncommitted entry, because a leader that commits without waiting for anybody has none either.
+// Nor does a log that ends below its commit index only afterwards, because a new leader may have cut off committed
+// entries.
 func excuseOfIndexes(problem error) grounds.Excuse {
-	if errors.Is(problem, errNeverAhead) {
+	switch {
+	case errors.Is(problem, errNeverAhead):
 		return grounds.ByGuess("unshown-indexes", "if `last` leaves out uncommitted entries, remove it from `status`")
+	case errors.Is(problem, errMayBeDamage):
+		return grounds.ByGuess("unshown-indexes", "if `last` is not the index of the last entry, remove it from `status`")
 	}
 	return grounds.ByControl("misread-indexes")
 }

@@ -27,6 +27,20 @@ func followersLag(until time.Duration) func(*probetest.Cluster) {
 	}
 }
 
+// commitsBeyondLog is [followersLag], but from a time on the log of n3 ends below its commit index.
+func commitsBeyondLog(until, from time.Duration) func(*probetest.Cluster) {
+	return func(c *probetest.Cluster) {
+		followersLag(until)(c)
+		lag := c.OnStatus
+		c.OnStatus = func(node string, status *histories.Status) {
+			lag(node, status)
+			if node == "n3" && c.History.Elapsed() >= from {
+				status.Last = 5
+			}
+		}
+	}
+}
+
 func TestACommitWithoutAMajorityIsAccusedOnlyIfItIsConfirmed(t *testing.T) {
 	const faultsEnd = 3 * ConfirmationTime
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
@@ -53,7 +67,7 @@ func TestACommitWithoutAMajorityIsAccusedOnlyIfItIsConfirmed(t *testing.T) {
 			Want:  "valid .*did not confirm.*cut.*restored",
 			Setup: followersLag(1500 * time.Millisecond),
 		},
-		"the indexes of followers never move": {Want: "valid .*indexes are unreliable", Setup: followersLag(time.Hour)},
+		"the indexes of followers never move": {Want: "valid .*indexes have failed a test", Setup: followersLag(time.Hour)},
 		"no status ever has an uncommitted entry": {
 			Want: "unknown .*never seen above.*remove it from `status`",
 			Setup: func(c *probetest.Cluster) {
@@ -63,6 +77,12 @@ func TestACommitWithoutAMajorityIsAccusedOnlyIfItIsConfirmed(t *testing.T) {
 					}
 				}
 			},
+		},
+		"a log ends below its commit index only after the violation": {
+			Want: "unknown .*which may have caused that", Setup: commitsBeyondLog(faultsEnd, faultsEnd),
+		},
+		"a log always ends below its commit index": {
+			Want: "valid .*indexes have failed a test", Setup: commitsBeyondLog(faultsEnd, 0),
 		},
 		"only the leader has the entry": {Want: "invalid .*cut.*restored", Setup: followersLag(faultsEnd)},
 	})
