@@ -84,8 +84,12 @@ func (r *Run) summaryOf(result checkers.Result) string {
 	if r.Title == "" || !r.isDeciding(result) {
 		return result.Summary
 	}
-	if all := checkers.Conflicts(result); len(all) > 1 {
-		return r.Title + " (and " + plural(len(all)-1, "more violation") + ")"
+	count := len(checkers.Conflicts(result))
+	if found := checkers.Find[*checkers.FindingsEvidence](result); found != nil {
+		count += found.More
+	}
+	if count > 1 {
+		return r.Title + " (and " + plural(count-1, "more violation") + ")"
 	}
 	return r.Title
 }

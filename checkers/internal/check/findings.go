@@ -132,10 +132,11 @@ func (e *FindingsEvidence) keepEarliest() {
 	}
 }
 
-// Recount sets the count of a kind, including violations without explanation.
-func Recount(e *FindingsEvidence, kind string, n int) {
-	e.More += n - e.Counts[kind]
-	e.Counts[kind] = n
+// Recount sets the count of a kind, including violations without explanation. It must be called before
+// [Findings.Result], whose summary has the total.
+func Recount(f *Findings, kind string, n int) {
+	f.e.More += n - f.e.Counts[kind]
+	f.e.Counts[kind] = n
 }
 
 // On returns the node of an operation as " on n1", or "" if the history does not name the nodes.

@@ -54,3 +54,21 @@ func TestAnErrorCountsForTheNodeThatReturnedIt(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestALaterRedirectReplacesTheLastErrorOfANode(t *testing.T) {
+	var l checktest.Timeline
+	for at := 1.0; at < 13; at++ {
+		l.Asks("n1", at, at+1, histories.Info, true)
+		end := &l.Events[len(l.Events)-1]
+		end.Error = "503 Service Unavailable"
+		if at > 5 {
+			end.Node = "n2"
+			end.Earlier = &[]histories.Attempt{{Node: "n1", Kind: histories.AttemptNotLeader, Error: "307 Temporary Redirect"}}
+		}
+	}
+	run := &check.Run{Nodes: []string{"n1"}, History: l.Events}
+	got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
+	if !strings.Contains(got, `the last error of n1: "307`) {
+		t.Error(got)
+	}
+}

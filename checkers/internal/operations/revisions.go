@@ -118,11 +118,10 @@ func judgeRevisions(run *check.Run, all source) (check.Result, error) {
 	for _, c := range explained {
 		c.explain(found, operations[c.first.invoked], operations[c.other.invoked])
 	}
-	result := found.Result()
 	for kind, n := range counts {
-		check.Recount(check.Find[*check.FindingsEvidence](result), kind, n)
+		check.Recount(found, kind, n)
 	}
-	return result, err
+	return found.Result(), err
 }
 
 const (

@@ -59,6 +59,20 @@ func TestARevisionStandsForOneValue(t *testing.T) {
 	}
 }
 
+func TestTheSummaryCountsTheViolationsThatAreNotExplained(t *testing.T) {
+	const reads = 2 * check.MaxFindings
+	run := &check.Run{Nodes: []string{"n1"}}
+	for i := range reads {
+		run.History = append(run.History, histories.Event{Index: 2 * i, F: "read", Key: "x"}, histories.Event{
+			Index: 2*i + 1, Type: histories.OK, F: "read", Key: "x", Value: histories.Int(int64(i)), Revision: 5,
+		})
+	}
+	// Each read but the first is a violation, and the summary describes one of them.
+	if got := new(Revisions).Check(t.Context(), run).Summary; !strings.HasSuffix(got, "(and 38 more violations)") {
+		t.Error(got)
+	}
+}
+
 func TestARepeatedWriteHasOneRevisionIfTheSystemRemovesDuplicates(t *testing.T) {
 	for removesDuplicates, want := range map[bool]check.Verdict{false: check.Valid, true: check.Invalid} {
 		run := &check.Run{Nodes: []string{"n1"}, History: []histories.Event{

@@ -83,10 +83,10 @@ func (s *Sessions) judge(run *check.Run, all source) (check.Result, error) {
 		found.Add(string(v.Guarantee), []histories.Operation{operations[v.Earlier], operations[v.Later]},
 			"%s is violated: %s", v.Guarantee, v.Text)
 	}
-	result := found.Result()
 	for g, n := range checked.Counts {
-		check.Recount(check.Find[*check.FindingsEvidence](result), string(g), n)
+		check.Recount(found, string(g), n)
 	}
+	result := found.Result()
 	if result.Verdict == check.Valid {
 		result.Summary = fmt.Sprintf("all session guarantees hold in %d comparisons of two operations of a session",
 			check.Find[*check.FindingsEvidence](result).Counts[comparedPairs])

@@ -184,13 +184,13 @@ func (t *Transactions) result(
 			fmt.Sprintf("%s, which %s forbids: %s", a.Kind, forbidder(a, model),
 				strings.TrimPrefix(a.Text, string(a.Kind)+": ")))
 	}
-	result := found.Result()
-	evidence := check.Find[*check.FindingsEvidence](result)
 	for kind, n := range checked.Counts {
-		if evidence.Counts[string(kind)] > 0 {
-			check.Recount(evidence, string(kind), n)
+		if check.CountOf(found, string(kind)) > 0 {
+			check.Recount(found, string(kind), n)
 		}
 	}
+	result := found.Result()
+	evidence := check.Find[*check.FindingsEvidence](result)
 	if checked.Verdict != transactions.Unknown {
 		for _, m := range transactions.Models() {
 			list := &evidence.Satisfied

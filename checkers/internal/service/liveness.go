@@ -251,6 +251,16 @@ func (r *recovery) timeUntil(at time.Duration) time.Duration {
 	return at - r.askedAt - r.starts.between(r.askedAt, at)
 }
 
+// noteRefusals replaces the last error of a node if it has since sent a client on to another node. A node that only
+// does that has no error.
+func (r *recovery) noteRefusals(node string, e *histories.Event) {
+	for _, attempt := range e.EarlierAttempts() {
+		if r.errorAnswer != "" && attempt.Node == node && attempt.Kind != histories.AttemptNotSent {
+			r.errorAnswer = cmp.Or(attempt.Error, r.errorAnswer)
+		}
+	}
+}
+
 func recoveryOf(node string, events []histories.Event, healed, bound time.Duration) recovery {
 	r := recovery{starts: clientStartsOf(node, events)}
 	var pairing histories.Pairing // This pairs the operations that were sent to the node after the heal.
@@ -261,6 +271,7 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 			continue
 		}
 		invoke := pairing.Add(e)
+		r.noteRefusals(node, e)
 		switch {
 		case e.Node != node && invoke == nil: // Another node completes an operation that this one has refused.
 		case e.Type == histories.Invoke:
