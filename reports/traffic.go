@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -10,17 +11,17 @@ import (
 
 // trafficView has the last messages of an observed library before a violation.
 type trafficView struct {
-	Until time.Duration
-	File  string // link
-	Rows  []trafficRow
+	From, Until time.Duration
+	File        string // link
+	Rows        []trafficRow
 	// SeesSenders is true if a message is recorded both when it is sent and when it arrives.
 	SeesSenders bool
 }
 
-// trafficRow is the last one of some equal messages.
+// trafficRow stands for all equal messages of the period.
 type trafficRow struct {
 	From, To, Text string
-	Sent, Received string // times; empty: not recorded
+	Sent, Received string // These are the last times, or empty if none is recorded.
 	Count          int
 }
 
@@ -37,37 +38,47 @@ func (f *nodeFiles) peerTraffic() *trafficView {
 		return nil
 	}
 	began := f.run.Cause().Began
-	view := &trafficView{Until: began + receiptDelay, File: peerlog.File}
-	for _, m := range f.messages {
-		if began-trafficPeriod <= m.At && m.At <= view.Until {
-			view.add(m)
+	view := &trafficView{From: max(0, began-trafficPeriod), Until: began + receiptDelay, File: peerlog.File}
+	rows := make(map[trafficRow]*equalMessages)
+	for i, m := range f.messages {
+		if m.At < view.From || m.At > view.Until {
+			continue
 		}
+		row := trafficRow{From: safeLine(m.From, 40), To: safeLine(m.To, 40), Text: safeLine(m.Text, lineText)}
+		if rows[row] == nil {
+			rows[row] = &equalMessages{row: row}
+		}
+		rows[row].add(m, i)
 	}
-	if len(view.Rows) == 0 {
+	if len(rows) == 0 {
 		return nil
+	}
+	ordered := slices.SortedFunc(maps.Values(rows), func(a, b *equalMessages) int { return a.position - b.position })
+	for _, equal := range ordered[max(0, len(ordered)-trafficRows):] {
+		view.Rows = append(view.Rows, equal.row)
+		view.SeesSenders = view.SeesSenders || equal.sent > 0 && equal.received > 0
 	}
 	return view
 }
 
-// add completes the row of a message that was sent, or else makes the message the last row.
-func (v *trafficView) add(m peerlog.Message) {
-	row := trafficRow{From: safeLine(m.From, 40), To: safeLine(m.To, 40), Text: safeLine(m.Text, lineText), Count: 1}
-	at := slices.IndexFunc(v.Rows, func(other trafficRow) bool {
-		return other.From == row.From && other.To == row.To && other.Text == row.Text
-	})
-	if at >= 0 && m.IsReceived && v.Rows[at].Sent != "" {
-		v.Rows[at].Received = clock(m.At)
-		v.SeesSenders = true
-		return
-	}
-	if at >= 0 {
-		row.Count += v.Rows[at].Count
-		v.Rows = slices.Delete(v.Rows, at, at+1)
-	}
+// equalMessages collects the records of one row. Messages have no IDs, so a receipt cannot be paired with its sending.
+type equalMessages struct {
+	row            trafficRow
+	sent, received int
+	// position is that of the last sending in the log, or of the last receipt if no sending is recorded.
+	position int
+}
+
+func (e *equalMessages) add(m peerlog.Message, position int) {
 	if m.IsReceived {
-		row.Received = clock(m.At)
+		e.received++
+		e.row.Received = clock(m.At)
 	} else {
-		row.Sent = clock(m.At)
+		e.sent++
+		e.row.Sent = clock(m.At)
 	}
-	v.Rows = append(v.Rows[max(0, len(v.Rows)+1-trafficRows):], row)
+	e.row.Count = max(e.sent, e.received)
+	if !m.IsReceived || e.sent == 0 {
+		e.position = position
+	}
 }
