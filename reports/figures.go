@@ -60,7 +60,7 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table stri
 		if e.LeaderUnknown {
 			onLeader = "unknown"
 		} else if f.LeaderInMinority > 0 {
-			onLeader += fmt.Sprintf(" (%d in a minority)", f.LeaderInMinority)
+			onLeader += fmt.Sprintf(" (%d in a minority of all nodes)", f.LeaderInMinority)
 		}
 		fmt.Fprintf(rows, "%s%s\t%d\t%s\t%.1f s\t%d\n", indent, printable(oneLine(f.Title())), f.Landed, onLeader,
 			f.InForce.Seconds(), f.During)

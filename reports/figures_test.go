@@ -16,9 +16,9 @@ func TestTheTerminalShowsTheCoverageAsATable(t *testing.T) {
 		},
 	}}
 	const want = `
-    fault      times  on last-seen leader  until heal  operations
-    kill       2      1                    3.9 s       210
-    partition  3      3 (2 in a minority)  5.0 s       352
+    fault      times  on last-seen leader               until heal  operations
+    kill       2      1                                 3.9 s       210
+    partition  3      3 (2 in a minority of all nodes)  5.0 s       352
 `
 	if summary, table := new(Run).figures(result); summary != "5 faults took effect" || "\n"+table != want {
 		t.Errorf("%s\n%s", summary, table)

@@ -86,7 +86,7 @@
 - check: internal/run/timeline.RequestedChanges
   shows: A script or a check has recorded its request.
   phrases: [is killed, was killed, is paused or cut off for a while, was paused or cut off]
-- check: internal/run/timeline.LastInterruption
+- check: internal/run/evidence.rewordUnobserved
   shows: The script has recorded the move, and has observed its stage unless it only tries.
   phrases: [the script causes, the script tries to cause]
 - check: internal/run/timeline.StopWhen

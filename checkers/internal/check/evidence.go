@@ -346,7 +346,8 @@ func (e *CoverageEvidence) String() string {
 			f.Title(), f.Landed,
 			onLeader, Seconds(f.InForce), words.Plural(f.During, "concurrent operation"))
 		if f.LeaderInMinority > 0 {
-			parts[i] = strings.TrimSuffix(parts[i], ")") + fmt.Sprintf(", %d with the leader in a minority)", f.LeaderInMinority)
+			parts[i] = strings.TrimSuffix(parts[i], ")") +
+				fmt.Sprintf(", %d with the leader in a minority of all nodes)", f.LeaderInMinority)
 		}
 	}
 	if e.LeaderUnknown {

@@ -3,7 +3,6 @@ package timeline
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -230,15 +229,10 @@ func (t *Timeline) eventsOfElections() (events []Event) {
 	return events
 }
 
-// LastInterruption returns the last move until a time with which the script of a run has interrupted a procedure. Its
-// sentence names a stage of that procedure, so it only tells of a try if the script has not observed the stage.
+// LastInterruption returns the last move until a time with which the script of a run has interrupted a procedure.
 func LastInterruption(t *Timeline, until time.Duration) (last evidence.Move, found bool) {
 	for _, attempt := range evidence.Attempts(t.history) {
-		isInDoubt := attempt.Has(evidence.ScriptUnobserved, evidence.ScriptRefuted)
 		for _, move := range attempt.With(evidence.ScriptInterrupts) {
-			if isInDoubt {
-				move.Text = strings.Replace(move.Text, "the script causes", "the script tries to cause", 1)
-			}
 			if move.At <= until {
 				last = move
 				found = true

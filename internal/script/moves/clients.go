@@ -225,7 +225,7 @@ func (s *Clients) offer(node string, count int) Writes {
 	w := s.newWrites(node)
 	keys := s.newKeys(count)
 	front := s.nodes.frontOf(node)
-	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets writes of %s, which are left open", front, describeKeys(keys))
+	s.core.tellAs(evidence.ScriptLeftOpen, "writes of %s are tried at %s, and left open", describeKeys(keys), front)
 	w.requests = s.sendAll(write, node, keys)
 	return w
 }
@@ -242,7 +242,7 @@ func (s *Clients) Ask(node string) {
 // AskSoon is like [Clients.Ask], but returns before the request has arrived.
 func (s *Clients) AskSoon(node string) {
 	s.core.announce(move{kind: reads})
-	s.core.tell("%s gets a read of %s", s.nodes.frontOf(node), keyName(s.attempt.latest.key))
+	s.core.tell("a read of %s is tried at %s", keyName(s.attempt.latest.key), s.nodes.frontOf(node))
 	s.sendAll(read, node, []int64{s.attempt.latest.key})
 }
 

@@ -181,7 +181,7 @@ func (s *Registers) OfferUpdates(node string) Writes {
 
 // leaveOpen sends a change to a node without waiting for its answer. what names the operation in the story.
 func (s *Registers) leaveOpen(node, what string, c change) {
-	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets a %s of %s, which is left open", node, what, keyName(c.key))
+	s.core.tellAs(evidence.ScriptLeftOpen, "a %s of %s is tried at %s, and left open", what, keyName(c.key), node)
 	s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, s.core.timeOf(openTime))
 }
 

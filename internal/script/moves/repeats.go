@@ -86,7 +86,7 @@ func (s *Updates) begin(node string) (r Repeats) {
 	}
 	changes := s.next()
 	front := s.nodes.frontOf(node)
-	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets updates of %s, which are left open", node, describeChanges(changes))
+	s.core.tellAs(evidence.ScriptLeftOpen, "updates of %s are tried at %s, and left open", describeChanges(changes), node)
 	for _, c := range changes {
 		c.op.Node = front
 		ctx, cancel := s.core.cluster.Clock.WithCancel(s.core.ctx)

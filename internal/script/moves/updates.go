@@ -123,7 +123,7 @@ func (s *Updates) Offer(node string) {
 	const minLifetime = 15 * time.Second
 	lifetime := max(s.core.timeOf(3*openTime), minLifetime)
 	changes := s.next()
-	s.core.tellAs(evidence.ScriptLeftOpen, "%s gets updates of %s, which are left open", node, describeChanges(changes))
+	s.core.tellAs(evidence.ScriptLeftOpen, "updates of %s are tried at %s, and left open", describeChanges(changes), node)
 	for _, c := range changes {
 		sent := s.clients.sendOp(c.op, s.nodes.frontOf(node), c.key, lifetime)
 		s.attempt.offered = append(s.attempt.offered, offer{change: c, request: sent})
