@@ -3,6 +3,7 @@ package truth
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -78,5 +79,37 @@ func (r *reading) laterReads(v checkers.Violation) {
 			})
 			r.expect(hasRead, "readers in a proof", node+" in "+claim)
 		}
+	}
+}
+
+var lastErrorOf = regexp.MustCompile(`the last error of (n\d+): "([^"\\]*)`)
+
+// lastError checks that a node has sent no client on to another node since it returned its last error.
+func (r *reading) lastError(summary string) {
+	match := lastErrorOf.FindStringSubmatch(summary)
+	if match == nil {
+		return
+	}
+	node, quoted := match[1], match[2]
+	isLast := false
+	for _, e := range r.facts.history {
+		for _, attempt := range e.EarlierAttempts() {
+			if attempt.Node == node && attempt.Kind == histories.AttemptNotLeader && attempt.Error != "" {
+				isLast = strings.HasPrefix(attempt.Error, quoted)
+			}
+		}
+		isLast = isLast || e.Node == node && strings.HasPrefix(e.Error, quoted)
+	}
+	r.expect(isLast, "last error of a node", match[0])
+}
+
+var moreViolations = regexp.MustCompile(`\(and (\d+) more violations?\)$`)
+
+// countOfViolations checks that a summary also counts the violations that its checker does not list.
+func (r *reading) countOfViolations(result checkers.Result) {
+	found := checkers.Find[*checkers.FindingsEvidence](result)
+	if match := moreViolations.FindStringSubmatch(result.Summary); match != nil && found != nil && found.More > 0 {
+		count, _ := strconv.Atoi(match[1]) // The pattern has only digits.
+		r.expect(count >= len(found.Violations), "count of violations", result.Summary)
 	}
 }

@@ -35,6 +35,14 @@ var (
 		`(?:keys|k\d+) (?:in|to) (?:a|one) new file`,
 		// A node may pass a request for the members to its leader.
 		`final members were right on`,
+		// A script records a request before it knows whether the node accepts the connection.
+		`n\d+ gets (?:a read|a write|a compare-and-swap|writes|updates) of`,
+		// The side of a partition is counted among all nodes, and not among the voters.
+		`(?:with the leader|\d) in a minority\)`, `leader in minority`,
+		// A line without a timestamp may have a time of arrival.
+		`because their times are unknown`,
+		// A test after the violation also fails if that violation has damaged a log.
+		`indexes are unreliable`,
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
 	)
@@ -145,6 +153,8 @@ func (r *reading) summaries() {
 	for _, result := range r.run.Results {
 		r.withoutRecord(result.Summary)
 		r.countOfKeys(result.Summary)
+		r.countOfViolations(result)
+		r.lastError(result.Summary)
 		for _, c := range counts {
 			r.check(c, result.Summary, 0)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 )
 
 // This file has the claims in the tables of a page. The heading of a column says what its cells claim.
@@ -39,6 +40,8 @@ func (r *reading) tables(page string) {
 			case strings.HasPrefix(headings, "#|fault|took effect|") && strings.HasSuffix(headings, " after"):
 				r.recoveryTime(rows[0][3], row[2], row[3])
 				r.recoveryTime(rows[0][5], row[4], row[5])
+			case strings.HasSuffix(headings, "received|from → to|message|count"):
+				r.message(strings.HasPrefix(headings, "last sent"), row)
 			case strings.HasPrefix(headings, "node|") && strings.HasSuffix(headings, "succeeded after"):
 				r.service(rows[0][1], row[0], timeIn(row[1]))
 			}
@@ -75,6 +78,31 @@ func (r *reading) stoppedNode(at time.Duration, node, status string) {
 }
 
 var silentStatus = regexp.MustCompile(`^(?:down: |paused: |no answer, during )(.+)`)
+
+// message checks a row of the messages before a violation. Unless the headings say that its times are the last ones,
+// they claim to belong to one message.
+func (r *reading) message(hasLastTimes bool, row []string) {
+	sent, received := timeIn(row[0]), timeIn(row[1])
+	equal := lists.Filter(r.facts.messages, func(m peerlog.Message) bool {
+		return m.From+" → "+m.To == row[2] && "<code>"+m.Text+"</code>" == row[3]
+	})
+	count := func(isReceived bool, from, to time.Duration) int {
+		return len(lists.Filter(equal, func(m peerlog.Message) bool {
+			return m.IsReceived == isReceived && from-rounding <= m.At && m.At <= to+rounding
+		}))
+	}
+	if len(equal) == 0 { // The page has shortened the text.
+		return
+	}
+	holds := (sent < 0 || count(false, sent, sent) > 0) && (received < 0 || count(true, received, received) > 0)
+	switch {
+	case sent < 0:
+		holds = holds && count(false, max(rounding, received-time.Second), received-2*rounding) == 0
+	case received >= 0 && !hasLastTimes:
+		holds = holds && count(false, beforeRun, sent) <= count(true, beforeRun, received)
+	}
+	r.expect(holds, "times of a message", strings.Join(row, " "))
+}
 
 // recoveryTime checks the time from a step of a fault to a success. A cluster has recovered as soon as a leader commits
 // a new entry, whoever has sent it.
