@@ -286,11 +286,12 @@ func (p *resolvedPlan) copySystemFile(dir Directory) error {
 func (r *run) recordEnd(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		r.Update(func(f *Facts) { f.Interrupted = true })
+		facts := r.Facts()
 		switch elapsed := r.Recorder.Elapsed(); {
+		case facts.InVirtualTime(): // The clients of a simulation do not use this recorder, nor its clock.
+			r.Note("interrupted during the simulation: the verdict covers only what it had saved until then")
 		case elapsed > 0:
 			r.Note("interrupted after %.1f s: the verdict covers what was recorded until then", elapsed.Seconds())
-		case r.Facts().Virtual: // The clients of a simulation do not use this recorder.
-			r.Note("interrupted during the simulation, which saves its history only when it ends")
 		default:
 			r.Note("interrupted before the clients started: nothing was recorded")
 		}

@@ -192,7 +192,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	})
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
-		r.Note("%s has the stacks of all nodes at the first check that failed or timed out", name)
+		r.Note("%s has the stacks of the running nodes at the first check that failed or timed out", name)
 		r.reportProblem(rundir.WriteFile(filepath.Join(string(r.Dir), name), []byte(result.Stacks)))
 	}
 	switch {

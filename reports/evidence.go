@@ -283,7 +283,8 @@ func statisticsSection(e *checkers.Statistics) Section {
 	}
 	phases := checkers.Table{
 		Title: "Throughput of ok operations", Columns: []string{"part of the run", "from", "to", "ok", "ok per second"},
-		Text: "The parts during and between faults may consist of several periods, of which the times are the outer bounds.",
+		Text: "The parts during and between faults may consist of several periods, of which the times are the outer " +
+			"bounds. An operation that ends exactly at a bound counts for the later part.",
 	}
 	for _, p := range e.Phases {
 		phases.Rows = append(phases.Rows, []string{

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/internal/leadcount"
@@ -126,7 +127,7 @@ func (s *stay) judge(claims leaderClaims) {
 // splitByFaults divides the stay of a silent node wherever the faults on it change, so that no part names a fault that
 // began later or had ended.
 func (s *stay) splitByFaults(faults []faultView, effects histories.FaultEffects) (parts []stay) {
-	faults = lists.Filter(faults, func(f faultView) bool { return f.HasEffect && slices.Contains(f.Nodes, s.Node) })
+	faults = lists.Filter(faults, func(f faultView) bool { return f.maySilence(s.Node) })
 	var changes []time.Duration
 	for i := range faults {
 		changes = append(changes, faults[i].TookEffect, faults[i].healingBegan(s.To), faults[i].End(s.To))
@@ -147,6 +148,12 @@ func (s *stay) splitByFaults(faults []faultView, effects histories.FaultEffects)
 		}
 	}
 	return append(parts, part)
+}
+
+// maySilence reports whether a fault may keep a node from answering. A partition does so only if it cuts off clients.
+func (f *faultView) maySilence(node string) bool {
+	isOfClients := func(link string) bool { return strings.Contains(link, clusters.Client) }
+	return f.HasEffect && slices.Contains(f.Nodes, node) && (len(f.Cut) == 0 || slices.ContainsFunc(f.Cut, isOfClients))
 }
 
 // silencedBy sets the state of a silent node from the faults that were on it when its stay began. The node is down or

@@ -88,14 +88,11 @@ func (s excerptScope) clusterEntries(elections []election, from, to time.Duratio
 	}
 	for i, op := range s.core {
 		who := fmt.Sprintf("%s: process %d", operationLabel(i), op.Process)
-		sender := who
+		// The start names no node, because the client may have been sent on to the one that answered.
+		add("operation", op.Call, who+": "+describe(asked(op))+" starts")
 		if op.Node != "" {
 			who += " → " + op.Node
 		}
-		if op.Attempts <= 1 { // Otherwise the first request may have gone to another node.
-			sender = who
-		}
-		add("operation", op.Call, sender+": "+describe(asked(op))+" starts")
 		if op.Return != histories.Forever {
 			add("operation", op.Return, who+": "+describe(op)+" returns, "+outcome(op.Type))
 		}

@@ -85,7 +85,7 @@ func TestWhatTheNodesWroteStandsSideBySideByTime(t *testing.T) {
 		t.Errorf("what is missing: %q", trouble)
 	}
 	wants(t, written(t, WriteHTML, r), `<a href="nodes/n1/db.log#L2" tabindex="-1">2</a>`, "D: process 9001 → n1: read → 100045 returns, ok", "long before", "this log tells no times", "The proof begins earlier, at 12.290 s",
-		`A: process 9001 → n2: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 has taken effect")
+		`A: process 9001: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 has taken effect")
 	lacks(t, written(t, WriteHTML, r), "long after")
 }
 

@@ -63,8 +63,11 @@ func binsOf(t *pictures.Timeline, operations []histories.Operation, faults []fau
 		}
 	}
 	table := checkers.Table{
-		Title: "Timeline as a table", Text: "Operations by start time, with active faults and leader.",
-		Columns: []string{"from", "ok", "fail", "indeterminate", "latency p50", "max", "active faults", "leaders"},
+		Title: "Timeline as a table",
+		Text:  "Operations by start time, with the active faults. A leader is listed until a poll shows its end.",
+		Columns: []string{
+			"from", "ok", "fail", "indeterminate", "latency p50", "max", "active faults", "leaders as last seen",
+		},
 	}
 	for i, n := range counts {
 		from := first + time.Duration(i)*width

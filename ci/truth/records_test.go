@@ -43,6 +43,10 @@ var (
 		`because their times are unknown`,
 		// A test after the violation also fails if that violation has damaged a log.
 		`indexes are unreliable`,
+		// An operation has only the node that answered it, and a table has only the leaders that polls have seen.
+		`process \d+ → n\d+: [^<,]* starts`, `active faults</th><th[^>]*>leaders<`,
+		// A client that is still retrying when the run is interrupted has returned from each of its operations.
+		`canceled: some clients did not return`,
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
 	)

@@ -70,8 +70,11 @@ func (r *reading) stoppedNode(at time.Duration, node, status string) {
 	for name := range strings.SplitSeq(parts[1], ", ") {
 		isActive := slices.ContainsFunc(r.facts.faults, func(step histories.FaultInterval) bool {
 			began, healed := step.First(histories.TookEffect), step.First(histories.Healed)
-			return began.Happened() && began.Fault.Title() == name && slices.Contains(began.Fault.Nodes, node) &&
-				began.Time <= at+rounding && (!healed.Happened() || at-rounding <= healed.Time)
+			isBetweenNodes := began.Happened() && len(began.Fault.Cut) > 0 &&
+				!strings.Contains(strings.Join(began.Fault.Cut, " "), "client")
+			return began.Happened() && !isBetweenNodes && began.Fault.Title() == name &&
+				slices.Contains(began.Fault.Nodes, node) && began.Time <= at+rounding &&
+				(!healed.Happened() || at-rounding <= healed.Time)
 		})
 		r.expect(isActive, "cause of a silence", "at "+checkers.Clock(at)+": "+node+" "+status)
 	}

@@ -256,7 +256,7 @@ var catalog = []Demand{
 		Key:     "key-writable",
 		Checker: Writes,
 		Class:   Liveness,
-		Met:     "each key whose last updates had failed accepted one",
+		Met:     "each key whose updates had failed repeatedly accepted one",
 		Unmet:   "a key accepts no write after healing",
 		Excuses: NeedsEveryNode,
 	},

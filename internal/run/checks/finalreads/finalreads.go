@@ -44,7 +44,7 @@ func (c *Check) Run(ctx context.Context) bool {
 		outcome, err = c.RereadOutdated(ctx, c.Loop.FinalReads(), c.Recovery.Limit)
 	}
 	if outcome == abandoned {
-		c.Note("the final reads were canceled: some clients did not return")
+		c.Note("the final reads were canceled before they had finished")
 	}
 	c.Err = err
 	c.Recovery.ReadsAnswered = outcome == Answered

@@ -31,7 +31,7 @@ var (
 	}
 	keyWritable = demands.Demand{
 		Key: histories.KeyWritable, Checker: demands.Writes, Class: demands.Liveness,
-		Met:     "each key whose last updates had failed accepted one",
+		Met:     "each key whose updates had failed repeatedly accepted one",
 		Unmet:   "a key accepts no write after healing",
 		Excuses: demands.NeedsEveryNode,
 	}

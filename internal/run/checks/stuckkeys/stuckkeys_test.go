@@ -22,7 +22,7 @@ func TestAKeyIsAccusedOnlyIfItAloneStaysStuck(t *testing.T) {
 		check.Old.Keys.Observe(histories.Operation{F: "read", Key: "k1", Type: histories.Fail, Final: true})
 		check.Run(ctx)
 	}, map[string]probetest.Case{
-		"the key has recovered": {Want: "valid each key whose last updates had failed accepted one"},
+		"the key has recovered": {Want: "valid each key whose updates had failed repeatedly accepted one"},
 		"it is slow": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
 			c.OnRequest = func(r *probetest.Request) error {
 				if r.Key == "k1" {
