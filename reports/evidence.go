@@ -210,13 +210,15 @@ func agreementSection(e *checkers.AgreementEvidence) Section {
 	}
 	for _, state := range e.States {
 		var parts []string
+		lastChange := fmt.Sprint(state.At)
 		if state.Error != "" {
 			parts = append(parts, short(oneLine(state.Error), 500))
+			lastChange = "–"
 		}
 		for _, part := range slices.Sorted(maps.Keys(state.Parts)) {
 			parts = append(parts, part+": "+short(oneLine(state.Parts[part]), 500))
 		}
-		t.Rows = append(t.Rows, []string{state.Node, clock(state.Time), fmt.Sprint(state.At), strings.Join(parts, "\n")})
+		t.Rows = append(t.Rows, []string{state.Node, clock(state.Time), lastChange, strings.Join(parts, "\n")})
 	}
 	return tablesWithRows(t)
 }

@@ -81,6 +81,21 @@ func TestACanceledStepIsShownIfItWasNotHealed(t *testing.T) {
 	wants(t, written(t, WriteHTML, r), `<th scope="row">amnesia</th>`, "not healed")
 }
 
+func TestAFaultIsUnhealedOnlyUntilALaterTrySucceeds(t *testing.T) {
+	r := invalidRun(100)
+	for _, phase := range []histories.Phase{histories.TookEffect, histories.Stuck, histories.Healed} {
+		r.History = append(r.History, histories.Event{Time: r.end(), Process: histories.Nemesis, Fault: &histories.Fault{
+			ID: 99, Name: "amnesia", Phase: phase,
+		}})
+		if said := strings.Contains(written(t, WriteHTML, r), "not healed"); said != (phase == histories.Stuck) {
+			t.Errorf("after the phase %s, the page says that a fault is not healed: %t", phase, said)
+		}
+		if said := strings.Contains(faultsInWords(r), "not shown to be healed"); said != (phase != histories.Healed) {
+			t.Errorf("after the phase %s: %s", phase, faultsInWords(r))
+		}
+	}
+}
+
 func TestTheTracesMarkTheEventsOfAViolatedInvariant(t *testing.T) {
 	wants(t, written(t, WriteHTML, promiseBroken(t, "n2#2")), `<li class="trace guilty-line">`)
 	lacks(t, written(t, WriteHTML, explained(t)), `<li class="trace guilty-line">`)

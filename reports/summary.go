@@ -94,8 +94,11 @@ func faultsInWords(r *Run) string {
 	var list []string
 	views := slices.DeleteFunc(r.faultViews(), func(f faultView) bool { return !f.HasEffect })
 	for _, f := range views[:min(len(views), most)] {
-		list = append(list, fmt.Sprintf("%s (%s to %s)", markdown(f.inWords(), 60),
-			clock(f.TookEffect), clock(f.End(r.end()))))
+		period := "from " + clock(f.TookEffect) + ", not shown to be healed"
+		if f.HasEnded {
+			period = clock(f.TookEffect) + " to " + clock(f.Healed)
+		}
+		list = append(list, fmt.Sprintf("%s (%s)", markdown(f.inWords(), 60), period))
 	}
 	switch more := len(views) - most; {
 	case len(views) == 0:

@@ -181,7 +181,8 @@ func (c *Checker) finishClaim(r *leadership, k *claim) {
 		own = ", and which was not durable on the leader itself"
 	}
 	c.violated(CommitRule, evidence,
-		"%s, leader of term %d, committed entry %d, which %v never acknowledged%s: the others are not a quorum of %v.",
+		"%s, leader of term %d, committed entry %d, which %v never acknowledged in that term%s: "+
+			"the others are not a quorum of %v.",
 		leader, r.term, k.index, silent, own, k.conf)
 }
 
@@ -277,6 +278,6 @@ func (c *Checker) finishMatch(r *leadership, peer string, m mark) {
 		evidence = append(evidence, c.ackEvent(a, leader, r.term))
 	}
 	c.violated(ReplicationView, evidence,
-		"%s, leader of term %d, has match index %d for %s, which never acknowledged more than entry %d.",
+		"%s, leader of term %d, has match index %d for %s, which never acknowledged more than entry %d in that term.",
 		leader, r.term, m.index, peer, a.index)
 }

@@ -244,6 +244,9 @@ func (r *reading) panel(step story.Step) {
 	const pollInterval = 150 * time.Millisecond
 	for _, n := range step.Nodes {
 		text := fmt.Sprintf("at %s the panel has %s as %s in term %d", checkers.Clock(step.At), n.Name, n.Role, n.Term)
+		if n.Role != "" && n.Role != "down" && n.Role != "paused" && r.view.isFresh {
+			r.expect(!r.facts.isGone(n.Name, step.At), "role after an exit", text)
+		}
 		if r.view.isFresh && r.facts.campaigns(n.Name, step.At) {
 			r.expect(n.Role != "follower", "candidate in a panel", text)
 		}

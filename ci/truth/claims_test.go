@@ -194,6 +194,20 @@ func hadExited(f *facts, s said) bool {
 	return f.exits(s.node, beforeRun, s.to+rounding) && (next < 0 || f.events[s.node][next].Kind == invariants.Boot)
 }
 
+// isGone reports whether a process had ended by itself before a time, and no poll has reached its node since.
+func (f *facts) isGone(node string, at time.Duration) (isGone bool) {
+	for _, e := range f.history {
+		switch {
+		case e.Node != node || e.Time > at:
+		case e.F == histories.Exited:
+			isGone = e.Time < at
+		case e.Status != nil && e.Status.Up:
+			isGone = false
+		}
+	}
+	return isGone
+}
+
 // bootsFromSnapshot reports whether a node had read a snapshot at a start by some time.
 func bootsFromSnapshot(f *facts, s said) bool {
 	return slices.ContainsFunc(f.find(s.node, invariants.Boot, 0, s.to+reaction), func(e traced) bool {

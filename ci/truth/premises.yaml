@@ -234,7 +234,7 @@
   phrases: [No %s succeeds at %s from %s to %s, No service from a quorum, has served no]
 - check: internal/run/causes.lastSuccesses
   shows: It is the last success of its kind on these nodes.
-  phrases: [Their last ok answers by then were]
+  phrases: [By then the last success there of each kind of operation was]
 - check: internal/run/causes.commonError
   shows: The operations that ended on these nodes have no other error more often.
   phrases: [Their most frequent error in that time was]

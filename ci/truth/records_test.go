@@ -47,6 +47,8 @@ var (
 		`process \d+ → n\d+: [^<,]* starts`, `active faults</th><th[^>]*>leaders<`,
 		// A client that is still retrying when the run is interrupted has returned from each of its operations.
 		`canceled: some clients did not return`,
+		// The checker counts the acknowledgements of one term, and the faults that took effect.
+		`never acknowledged more than entry \d+\.`, `faults?, \d+ injected and`,
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
 	)

@@ -42,6 +42,9 @@ func (r *reading) tables(page string) {
 				r.recoveryTime(rows[0][5], row[4], row[5])
 			case strings.HasSuffix(headings, "received|from → to|message|count"):
 				r.message(strings.HasPrefix(headings, "last sent"), row)
+			case strings.HasPrefix(headings, "#|fault|target|"):
+				isHealed := row[7] != "–"
+				r.expect(!isHealed || !strings.Contains(row[9], "not healed"), "healing of a fault", row[9])
 			case strings.HasPrefix(headings, "node|") && strings.HasSuffix(headings, "succeeded after"):
 				r.service(rows[0][1], row[0], timeIn(row[1]))
 			}

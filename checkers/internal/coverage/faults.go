@@ -87,7 +87,7 @@ func (f *Faults) judge(e *check.FaultsEvidence, began int) check.Result {
 			"was healed, %s", began, f.Planned, e.OnLeaderText())
 	case len(e.Problems) > 0:
 		result.Verdict = check.Unknown
-		result.Summary = fmt.Sprintf("of %s, %d injected and %d healed: %s",
+		result.Summary = fmt.Sprintf("of %s, %d took effect, and %d of those healed: %s",
 			words.Plural(max(f.Planned, began), "fault"), e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case f.Planned == 0 && e.Landed == 0:
 		result.Summary = "no fault was planned"

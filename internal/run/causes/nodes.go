@@ -226,7 +226,7 @@ func (r *Run) lastSuccesses(nodes []string, until time.Duration) (said statement
 	}
 	for i, f := range slices.Sorted(maps.Keys(last)) {
 		if said = said.And(last[f], ", "+f); i == 0 {
-			said = statement.New(last[f], "Their last ok answers by then were:", f)
+			said = statement.New(last[f], "By then the last success there of each kind of operation was:", f)
 		}
 		said = said.Dated()
 	}

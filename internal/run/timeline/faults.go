@@ -31,6 +31,7 @@ type Fault struct {
 	Course                           histories.FaultInterval // its events
 
 	injected, effective, healing, ended statement.Record
+	missed                              string // why it did not take effect
 }
 
 // faultsIn follows each fault through its phases, in order of injection.
@@ -83,8 +84,10 @@ func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 		f.healing = cmp.Or(f.healing, record)
 		f.ended = record
 		f.HealTook = fault.Took
+		f.Trouble = f.missed // An earlier try to heal it may have failed.
 	case histories.Missed:
-		f.Trouble = histories.MissedText(words.Short(e.Error, 500))
+		f.missed = histories.MissedText(words.Short(e.Error, 500))
+		f.Trouble = f.missed
 		f.Canceled = fault.Late && !f.HasEffect
 		f.ended = record
 	case histories.Stuck:

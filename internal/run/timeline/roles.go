@@ -158,7 +158,7 @@ func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) st
 }
 
 // LastSeen returns the last poll of a node until a record, without what may no longer have been true. That is all of it
-// after a crash, and otherwise what the next poll contradicts within [PollDelay].
+// after a crash or an exit, and otherwise what the next poll contradicts within [PollDelay].
 func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 	polls := t.polls[node]
 	next := sort.Search(len(polls), func(i int) bool { return polls[i].seen.Record.Compare(until) > 0 })
@@ -167,7 +167,9 @@ func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 	}
 	p := polls[next-1]
 	_, now := until.Span()
-	if slices.ContainsFunc(t.Crashes(p.at, now), func(c Crash) bool { return c.Node == node && c.At > p.at }) {
+	isLaterCrash := func(c Crash) bool { return c.Node == node && c.At > p.at }
+	isLaterExit := func(e *histories.Event) bool { return e.Node == node && p.at < e.Time && e.Time <= now }
+	if slices.ContainsFunc(t.Crashes(p.at, now), isLaterCrash) || slices.ContainsFunc(t.exits, isLaterExit) {
 		return Sighting{}
 	}
 	if next < len(polls) && polls[next].status.Up && polls[next].at < now+PollDelay && p.seen.Record != until {

@@ -20,18 +20,18 @@ var snapshotDeeds = map[ChangeKind]deed{
 	FailedSnapshot: {"reports an error with a snapshot", "reported an error with a snapshot"},
 }
 
-// readSnapshots collects the events about snapshots. The line in which a node gives the reason for its exit is none.
+// readSnapshots collects the exits, and the events about snapshots. The line with the reason for an exit is no such
+// event.
 func (t *Timeline) readSnapshots() {
-	var exits []*histories.Event
 	for i := range t.history {
 		switch e := &t.history[i]; {
 		case e.Process == histories.Observer && e.F == evidence.SnapshotEvent:
 			t.snapshots = append(t.snapshots, e)
 		case e.F == histories.Exited && e.Exit != nil:
-			exits = append(exits, e)
+			t.exits = append(t.exits, e)
 		}
 	}
-	for _, exit := range exits {
+	for _, exit := range t.exits {
 		output := evidence.CrashOutputOf(exit.Exit, exit.Time)
 		t.snapshots = slices.DeleteFunc(t.snapshots, func(e *histories.Event) bool {
 			return e.Node == exit.Node && e.Since <= exit.Time && output.Has(e.Error, e.Time)

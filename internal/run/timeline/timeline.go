@@ -28,6 +28,7 @@ type Timeline struct {
 	faults    []Fault           // that took effect
 	polls     map[string][]poll // by node
 	snapshots []*histories.Event
+	exits     []*histories.Event
 	requests  []*histories.Event // of scripts and probes
 
 	followersNameLeaders bool // some status of a follower has its leader
