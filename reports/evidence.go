@@ -243,8 +243,8 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 		})
 	}
 	t := checkers.Table{Title: "Coverage by kind of fault", Columns: []string{
-		"fault", "took effect", "on the leader as last seen", "leader in a minority of all nodes", "in a majority",
-		"time until its healing began", "operations in flight at its start", "operations in that time",
+		"fault", "took effect", "involving the leader as last seen", "leader in a minority of all nodes",
+		"in a majority", "time until its healing began", "operations in flight at its start", "operations in that time",
 	}}
 	ofLeader := grouped
 	if e.LeaderUnknown {

@@ -52,7 +52,7 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table stri
 	const indent = "    " // The table must fit into 80 columns.
 	var text strings.Builder
 	rows := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(rows, indent+"fault\ttimes\ton last-seen leader\tuntil heal\toperations")
+	fmt.Fprintln(rows, indent+"fault\ttimes\twith last-seen leader\tuntil heal\toperations")
 	total := 0
 	for _, f := range e.Faults {
 		total += f.Landed

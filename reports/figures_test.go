@@ -16,7 +16,7 @@ func TestTheTerminalShowsTheCoverageAsATable(t *testing.T) {
 		},
 	}}
 	const want = `
-    fault      times  on last-seen leader               until heal  operations
+    fault      times  with last-seen leader             until heal  operations
     kill       2      1                                 3.9 s       210
     partition  3      3 (2 in a minority of all nodes)  5.0 s       352
 `

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/reports/internal/leadcount"
@@ -152,7 +151,7 @@ func (s *stay) splitByFaults(faults []faultView, effects histories.FaultEffects)
 
 // maySilence reports whether a fault may keep a node from answering. A partition does so only if it cuts off clients.
 func (f *faultView) maySilence(node string) bool {
-	isOfClients := func(link string) bool { return strings.Contains(link, clusters.Client) }
+	isOfClients := func(link string) bool { return slices.Contains(strings.Split(link, ">"), "client") }
 	return f.HasEffect && slices.Contains(f.Nodes, node) && (len(f.Cut) == 0 || slices.ContainsFunc(f.Cut, isOfClients))
 }
 

@@ -84,7 +84,7 @@ func TestAValidPageSaysWhatWasTestedAndAccusesNobody(t *testing.T) {
 	if !slices.ContainsFunc(gathered(t, validRun(2000)).Incidents, func(m pictures.Incident) bool { return m.Text == "final reads" }) {
 		t.Error("the time axis does not show the final reads")
 	}
-	wants(t, page, "VALID: raftnode-register", "No violation found", "checker run --config", "6 planned, 6 took effect, 6 healed, 3 on the leader",
+	wants(t, page, "VALID: raftnode-register", "No violation found", "checker run --config", "6 planned, 6 took effect, 6 healed, 3 involving the leader",
 		"1: partition leader n1", "leader, term 4", "paused: pause", "probes: 12 of 12 open pairs", "all healed", "p99")
 	lacks(t, page, "INVALID", "Why:", "Not checked", ">part of the proof</text>", "Next violation")
 }

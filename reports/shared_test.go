@@ -16,10 +16,10 @@ import (
 )
 
 func TestTheSharedEventsChooseTheCauseAndTheStory(t *testing.T) {
-	r := execute(t, "100 installed n2; 150 interrupts the script causes a new leader; 200 transfer n3; 300 remove n3 400; "+
-		"9000 exits n2 fatal: boom")
+	r := execute(t, "100 installed n2; 150 interrupts the script tries to cause a new leader; 200 transfer n3; "+
+		"300 remove n3 400; 9000 exits n2 fatal: boom")
 	alone := written(t, plainText, r)
-	wants(t, alone, "The script causes a new leader.")
+	wants(t, alone, "The script tries to cause a new leader.")
 	lacks(t, alone, "shared", "look at")
 
 	all, few := evidence.Share{With: 42, Of: 42}, evidence.Share{With: 6, Of: 106}

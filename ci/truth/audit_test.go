@@ -184,9 +184,6 @@ func (r *reading) scriptMoves() {
 	for _, attempt := range evidence.Attempts(r.run.History) {
 		for _, move := range attempt.Moves {
 			r.text(move.Text, move.At)
-			if strings.HasPrefix(move.Text, "the script causes") {
-				r.expect(!attempt.Has(evidence.ScriptUnobserved), "situation of a script", move.Text)
-			}
 		}
 	}
 }

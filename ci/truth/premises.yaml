@@ -86,9 +86,6 @@
 - check: internal/run/timeline.RequestedChanges
   shows: A script or a check has recorded its request.
   phrases: [is killed, was killed, is paused or cut off for a while, was paused or cut off]
-- check: internal/run/evidence.rewordUnobserved
-  shows: The script has recorded the move, and has observed its stage unless it only tries.
-  phrases: [the script causes, the script tries to cause]
 - check: internal/run/timeline.StopWhen
   shows: A fault had paused or ended the process at that record.
   phrases: [Another node than, A reply to a request that was sent before, "stopped arrives, and",

@@ -49,6 +49,8 @@ var (
 		`canceled: some clients did not return`,
 		// The checker counts the acknowledgements of one term, and the faults that took effect.
 		`never acknowledged more than entry \d+\.`, `faults?, \d+ injected and`,
+		// A script records an interruption before it knows its effect, and a run records only its first suspicion.
+		`[Tt]he script causes`, `apart from a suspicion`,
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
 	)
@@ -127,7 +129,7 @@ var counts = []claim{
 	form("faults on the leader", `COUNT on the leader(?:[;,)]|$)`, func(f *facts, s said) bool {
 		return s.count == f.countFaults(func(e histories.FaultEvent, node string) bool { return f.leads(node, 0, e.Time) })
 	}),
-	form("faults on the leader", `COUNT on the leader as last seen`, func(f *facts, s said) bool {
+	form("faults on the leader", `COUNT (?:on|involving) the leader as last seen`, func(f *facts, s said) bool {
 		hadLed := func(e histories.FaultEvent, node string) bool { return f.wasElected(node, 0, beforeRun, e.Time) }
 		return s.count <= f.countFaults(hadLed)
 	}),

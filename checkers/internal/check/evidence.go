@@ -338,7 +338,7 @@ func (e *CoverageEvidence) String() string {
 	}
 	parts := make([]string, len(e.Faults))
 	for i, f := range e.Faults {
-		onLeader := fmt.Sprintf("%d on the leader as last seen", f.OnLeader)
+		onLeader := fmt.Sprintf("%d involving the leader as last seen", f.OnLeader)
 		if e.LeaderUnknown {
 			onLeader = "leader unknown"
 		}
@@ -361,5 +361,5 @@ func (e *FaultsEvidence) OnLeaderText() string {
 	if e.LeaderUnknown {
 		return "the leader is unknown"
 	}
-	return fmt.Sprintf("%d on the leader as last seen", e.OnLeader)
+	return fmt.Sprintf("%d involving the leader as last seen", e.OnLeader)
 }

@@ -123,8 +123,8 @@ func JudgeServing(e *ServingEvidence, nodes int) Result {
 	case e.Longest > e.Bound:
 		return Skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
 	default:
-		return Skipped(NeedLongerFaults, fmt.Sprintf("no connected quorum stayed undisturbed for longer than the "+
-			"limit, %s (at most %s; the quorum is one of all nodes, even after a removal)", e.Bound,
+		return Skipped(NeedLongerFaults, fmt.Sprintf("while faults were active, no connected quorum stayed undisturbed "+
+			"for longer than the limit, %s (at most %s; the quorum is one of all nodes, even after a removal)", e.Bound,
 			SecondsAtMost(e.Longest)), e)
 	}
 	return result

@@ -45,7 +45,7 @@ func TestWhatARunCoveredIsMeasured(t *testing.T) {
 	if got.Verdict != check.Valid || !cmp.Equal(check.Find[*check.CoverageEvidence](got).Faults, want) {
 		t.Errorf("%+v: %s", got, cmp.Diff(want, check.Find[*check.CoverageEvidence](got).Faults))
 	}
-	if !strings.HasPrefix(got.Summary, "partition 2× (1 on the leader as last seen, ") || !strings.Contains(got.Summary, "kill 1×") {
+	if !strings.HasPrefix(got.Summary, "partition 2× (1 involving the leader as last seen, ") || !strings.Contains(got.Summary, "kill 1×") {
 		t.Errorf("summary %q", got.Summary)
 	}
 }

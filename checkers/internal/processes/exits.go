@@ -33,6 +33,9 @@ func (c *Exits) Check(_ context.Context, run *check.Run) check.Result {
 	}
 	if result.Verdict == check.Valid {
 		result.Summary = describeAllowedExits(exits)
+		if len(run.History) == 0 { // A simulation records nothing if a node crashes before the cluster is ready.
+			result.Summary = "the history is empty, so it shows no exit"
+		}
 		return result
 	}
 	first := processEnd(result, check.MostSevere(exits)[0])

@@ -125,3 +125,12 @@ func TestANodeMayEndWhileItsDiskFailsAndOnlyThen(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyHistoryDoesNotShowThatNoProcessCrashed(t *testing.T) {
+	for events, want := range []string{"the history is empty", "no process crashed"} {
+		run := &check.Run{History: make([]histories.Event, events)}
+		if got := new(Exits).Check(t.Context(), run).Summary; !strings.HasPrefix(got, want) {
+			t.Errorf("with %d events: %s", events, got)
+		}
+	}
+}

@@ -2,7 +2,6 @@ package evidence
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -115,21 +114,5 @@ func Attempts(events []histories.Event) (attempts []Attempt) {
 			last.Moves = append(last.Moves, Move{At: e.Time, Key: e.Key, Node: e.Node, Text: e.Error, Index: e.Index})
 		}
 	}
-	for i := range attempts {
-		attempts[i].rewordUnobserved()
-	}
 	return attempts
-}
-
-// rewordUnobserved lets an interruption tell only of a try if the script has not observed the stage that it names. The
-// script records that move before it knows.
-func (a *Attempt) rewordUnobserved() {
-	if !a.Has(ScriptUnobserved, ScriptRefuted) {
-		return
-	}
-	for i, move := range a.Moves {
-		if move.Key == ScriptInterrupts {
-			a.Moves[i].Text = strings.Replace(move.Text, "the script causes", "the script tries to cause", 1)
-		}
-	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -158,24 +157,6 @@ func TestACrashEndsOnlyAProcessThatMustStillRun(t *testing.T) {
 		disk[0].Fault.MayEnd = mayEnd
 		line := timeline.New(append(disk, faultEvents(2*tick, "kill", "n1")...), five, schedule.FaultEffects(), nil)
 		if got := (&teller{line}).describeFault(&line.Faults[1]); got != want {
-			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
-
-func TestAScriptOnlyTriesAStageThatItHasNotObserved(t *testing.T) {
-	for key, want := range map[string]string{
-		evidence.ScriptConfirmed:  "The script causes a crash after a snapshot",
-		evidence.ScriptUnobserved: "The script tries to cause a crash after a snapshot",
-	} {
-		move := func(key, text string) histories.Event {
-			return histories.Event{Time: tick, Process: histories.Observer, F: evidence.ScriptEvent, Key: key, Error: text}
-		}
-		history := []histories.Event{
-			move(key, "n1 has a snapshot"), move(evidence.ScriptInterrupts, "the script causes a crash after a snapshot"),
-		}
-		line := timeline.New(history, five, schedule.FaultEffects(), nil)
-		if got := (&teller{line}).interruption(end)[0].Paragraph(); got != want+"." {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

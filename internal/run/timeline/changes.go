@@ -163,7 +163,8 @@ func requested(fault string) deed {
 // healed first. The latest active change decides what the node is, so neither healing then undoes its own change.
 func (t *Timeline) isHealedOutOfOrder(f *Fault, node string) bool {
 	endsDuring := func(earlier, later *Fault) bool {
-		return earlier.Inject < later.Inject && later.IsActive(earlier.activeUntil())
+		end := earlier.activeUntil()
+		return earlier.Inject < later.Inject && later.Inject < end && end < later.activeUntil()
 	}
 	for i := range t.Faults {
 		other := &t.Faults[i]

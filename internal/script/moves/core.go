@@ -221,9 +221,10 @@ func (s *core) faultLimit() time.Duration {
 }
 
 // Interrupts records that the next moves interrupt a procedure. how names the interruption and the stage of the
-// procedure, and completes the sentence "the script causes".
+// procedure, and completes the sentence "the script tries to cause". A faulty system may not react as the script
+// intends, and the stage may not have been reached.
 func (s *core) Interrupts(how string) {
-	s.tellAs(evidence.ScriptInterrupts, "the script causes %s", how)
+	s.tellAs(evidence.ScriptInterrupts, "the script tries to cause %s", how)
 }
 
 // tell adds a sentence to the story of an attempt that continues.

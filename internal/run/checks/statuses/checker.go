@@ -87,7 +87,7 @@ func withoutSuspicion(events []histories.Event, count int64) checkers.Result {
 	summary := fmt.Sprintf("%d statuses show %s", count, lists.And(held))
 	isUnconfirmed := func(o aside.Observation) bool { return o.Excuse == unconfirmed.Name() }
 	if slices.ContainsFunc(aside.In(events), isUnconfirmed) {
-		summary += ", apart from a suspicion that later statuses did not confirm"
+		summary += ", apart from one or more suspicions that later statuses did not confirm"
 	}
 	if len(omitted) > 0 {
 		summary += "; " + lists.And(omitted) + " were not checked, because it is unknown which nodes are a quorum"
