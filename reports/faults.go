@@ -49,12 +49,18 @@ func (f *faultView) namesItsNodes() bool {
 	return maps.Equal(lists.Set(strings.Split(f.Target, ",")), lists.Set(f.Nodes))
 }
 
+// needsItsLinks reports whether the target of a partition does not say what is cut. That holds for the list of all
+// nodes, and for the node in the middle of a bridge.
+func (f *faultView) needsItsLinks() bool {
+	return len(f.Cut) > 0 && (f.Target == "all" || f.Params["kind"] == "bridge")
+}
+
 // inWords names the fault in a sentence.
 func (f *faultView) inWords() string {
-	if len(f.Cut) == 0 || f.Target != "all" {
+	if !f.needsItsLinks() {
 		return f.Name + " " + f.Whom()
 	}
-	sides := f.sides() // the list of all nodes would not say what is cut
+	sides := f.sides()
 	if len(sides) < 2 {
 		return f.Name + " " + cmp.Or(f.Detail, f.Whom())
 	}
@@ -81,8 +87,7 @@ func (f *faultView) sides() (sides [][]string) {
 // Label names the fault on the time axis.
 func (f *faultView) Label() string {
 	whom := f.Whom()
-	// Neither the list of all nodes nor the node in the middle of a bridge would say what is cut.
-	if len(f.Cut) > 0 && (f.Target == "all" || f.Params["kind"] == "bridge") && f.Detail != "" {
+	if f.needsItsLinks() && f.Detail != "" {
 		whom = f.Detail
 	}
 	label := fmt.Sprintf("%d: %s %s", f.ID, f.Name, whom)

@@ -83,14 +83,14 @@ func TestACanceledStepIsShownIfItWasNotHealed(t *testing.T) {
 
 func TestAFaultIsUnhealedOnlyUntilALaterTrySucceeds(t *testing.T) {
 	r := invalidRun(100)
-	for _, phase := range []histories.Phase{histories.TookEffect, histories.Stuck, histories.Healed} {
+	for i, phase := range []histories.Phase{histories.TookEffect, histories.Stuck, histories.Healed, histories.Stuck} {
 		r.History = append(r.History, histories.Event{Time: r.end(), Process: histories.Nemesis, Fault: &histories.Fault{
 			ID: 99, Name: "amnesia", Phase: phase,
 		}})
-		if said := strings.Contains(written(t, WriteHTML, r), "not healed"); said != (phase == histories.Stuck) {
+		if said := strings.Contains(written(t, WriteHTML, r), "not healed: "); said != (i == 1) {
 			t.Errorf("after the phase %s, the page says that a fault is not healed: %t", phase, said)
 		}
-		if said := strings.Contains(faultsInWords(r), "not shown to be healed"); said != (phase != histories.Healed) {
+		if said := strings.Contains(faultsInWords(r), "not shown to be healed"); said != (i <= 1) {
 			t.Errorf("after the phase %s: %s", phase, faultsInWords(r))
 		}
 	}

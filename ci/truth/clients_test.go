@@ -82,7 +82,7 @@ func (r *reading) laterReads(v checkers.Violation) {
 	}
 }
 
-var lastErrorOf = regexp.MustCompile(`the last error of (n\d+): "([^"\\]*)`)
+var lastErrorOf = regexp.MustCompile(`the last error (?:of|that) (n\d+)(?: returned)?: "([^"\\]*)`)
 
 // lastError checks that a node has sent no client on to another node since it returned its last error.
 func (r *reading) lastError(summary string) {

@@ -65,7 +65,7 @@
     is asked to stop, was asked to stop, a node was paused, is paused, was paused, a clock was changed,
     a maintenance began, begins its maintenance, began its maintenance, a transfer began, has its clock changed,
     had its clock changed, is asked to hand over its leadership, was asked to hand over,
-    a leader was asked to hand over, not healed]
+    a leader was asked to hand over, not healed, after its healing]
 - check: internal/run/timeline.changesBy
   shows: The fault took effect on the node. A restart has the time of the healing, and no other fault kept the node
     down then. A change of a member that took no effect is told as a request.
@@ -223,7 +223,7 @@
     "%s did not serve, but received operations for only %s", "%s served only %s after %s; the limit is %s",
     the last heal, the start of the final reads, "%s served no operation within %s of",
     "%s answered only with errors for %s after", "%s served no final read within %s",
-    "%s answered the final reads only with errors for %s", "(the last error of %s: %.120q)",
+    "%s answered the final reads only with errors for %s", "(the last error that %s returned: %.120q)",
     recovery of some nodes is unknown, every node answered within %s of %s, has not served its final reads,
     has served no new operation since]
 - check: checkers/internal/service.fail

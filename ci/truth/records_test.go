@@ -51,6 +51,8 @@ var (
 		`never acknowledged more than entry \d+\.`, `faults?, \d+ injected and`,
 		// A script records an interruption before it knows its effect, and a run records only its first suspicion.
 		`[Tt]he script causes`, `apart from a suspicion`,
+		// The statuses are not compared across a restart.
+		`no dropped entry`,
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
 	)

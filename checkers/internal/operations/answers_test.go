@@ -19,7 +19,7 @@ func TestANodeThatAnswersIsNotCalledSilent(t *testing.T) {
 		says             string
 	}{
 		"no answer":   {"context deadline exceeded", false, check.Invalid, check.Valid, "n1 served no operation within 10s"},
-		"an error":    {"500 Internal Server Error: 7", false, check.Invalid, check.Valid, "only with errors for 10s after the start of the final reads (the last error of n1: \"500"},
+		"an error":    {"500 Internal Server Error: 7", false, check.Invalid, check.Valid, "only with errors for 10s after the start of the final reads (the last error that n1 returned: \"500"},
 		"its timeout": {"504 Gateway Timeout", false, check.Invalid, check.Valid, "n1 answered only with errors"},
 		"too long":    {"the answer was cut off", true, check.Unknown, check.Unknown, "the answers of n1 to the final reads were too long"},
 	} {
@@ -68,7 +68,7 @@ func TestALaterRedirectReplacesTheLastErrorOfANode(t *testing.T) {
 	}
 	run := &check.Run{Nodes: []string{"n1"}, History: l.Events}
 	got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
-	if !strings.Contains(got, `the last error of n1: "307`) {
+	if !strings.Contains(got, `the last error that n1 returned: "307`) {
 		t.Error(got)
 	}
 }

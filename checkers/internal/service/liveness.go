@@ -164,7 +164,7 @@ func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string
 	}
 	if len(failing) > 0 {
 		sentences = append(sentences, fmt.Sprintf(ifErrors, strings.Join(failing, ", "), l.Bound)+
-			fmt.Sprintf(" (the last error of %s: %.120q)", failing[0], lastErrors[failing[0]]))
+			fmt.Sprintf(" (the last error that %s returned: %.120q)", failing[0], lastErrors[failing[0]]))
 	}
 	return sentences
 }

@@ -92,6 +92,9 @@ func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 		f.ended = record
 	case histories.Stuck:
 		f.Trouble = "not healed: " + words.Short(e.Error, 500)
+		if f.HasEnded { // The last change of the members also gets the result of the final check of the voters.
+			f.Trouble = "after its healing: " + words.Short(e.Error, 500)
+		}
 		f.Canceled = false // A part of the fault is left, although it has not taken effect.
 	}
 }

@@ -66,7 +66,7 @@ var checks = []struct {
 	held, subject string
 }{
 	{invariants.CommitRule, "no commit without a quorum", "commits"},
-	{invariants.CommitSafety, "no dropped entry", "logs"},
+	{invariants.CommitSafety, "no entry that a running process has dropped", "logs"},
 	{invariants.VoteQuorum, "no leader without a vote", "elections"},
 }
 

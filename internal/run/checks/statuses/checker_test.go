@@ -31,7 +31,7 @@ func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {
 	}{
 		{after(fit), nil, checkers.Invalid, "I9, commit rule: n1 committed alone."},
 		{seen.Events(errUntested), nil, checkers.Valid, "40 statuses show no commit without a quorum"},
-		{(&Seen{Statuses: 9}).Events(errUntested), nil, checkers.Valid, "9 statuses show no dropped entry and no leader without a vote; commits were not checked"},
+		{(&Seen{Statuses: 9}).Events(errUntested), nil, checkers.Valid, "9 statuses show no entry that a running process has dropped and no leader without a vote; commits were not checked"},
 		{append(seen.Events(errUntested), aside.Observe(unconfirmed, "a commit", "").Event()), nil, checkers.Valid, "apart from one or more suspicions"},
 		{new(Seen).Events(errUntested), nil, checkers.Valid, "not checked: no status has"},
 		{events{histories.Event{F: watchEvent, Key: indexesIgnored, Error: "the plan has --ignore-indexes"}}, nil, checkers.Valid, "--ignore-indexes"},
