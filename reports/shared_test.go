@@ -61,7 +61,7 @@ func TestThePageHasTheLastMessagesAndLogsWithTheTimesAndNamesOfTheStory(t *testi
 	logged := r.Started.Add(512 * time.Millisecond)
 	arrivals.Add(int64(len(line)), logged, logged)
 	const record = `member a n1
-0.1 sent n1 n2 MsgHeartbeat
+-0.1 sent n1 n2 MsgHeartbeat
 0.2 sent n1 n2 MsgHeartbeat
 0.21 received n1 n2 MsgHeartbeat
 0.3 sent n1 n3 MsgSnap index=9

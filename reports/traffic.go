@@ -38,7 +38,7 @@ func (f *nodeFiles) peerTraffic() *trafficView {
 		return nil
 	}
 	began := f.run.Cause().Began
-	view := &trafficView{From: max(0, began-trafficPeriod), Until: began + receiptDelay, File: peerlog.File}
+	view := &trafficView{From: began - trafficPeriod, Until: began + receiptDelay, File: peerlog.File}
 	rows := make(map[trafficRow]*equalMessages)
 	for i, m := range f.messages {
 		if m.At < view.From || m.At > view.Until {
