@@ -11,8 +11,9 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
 
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -96,7 +97,9 @@ func TestTextOfASystemStaysTextInAChat(t *testing.T) {
 			"<@U1> <@&2> @alice #general **bold** _slanted_ `code` ~~gone~~ ||hidden|| &commat;all mailto:g",
 	})
 	var page strings.Builder
-	if err := goldmark.New(goldmark.WithExtensions(extension.GFM)).Convert([]byte(got.Text), &page); err != nil {
+	source := []byte(got.Text)
+	document := parser.New(parser.WithExtensions(extension.NewGFMParser())).Parse(source)
+	if err := html.New(html.WithExtensions(extension.NewGFMHTMLRenderer())).Render(&page, source, document); err != nil {
 		t.Fatal(err)
 	}
 	if tags := regexp.MustCompile(`<\w+`).FindAllString(page.String(), -1); len(tags) != 1 {

@@ -14,7 +14,7 @@ import (
 	"text/template"
 	"unicode"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize"
 	"github.com/capsize-raft/capsize/harness"

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lazy"

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	gmhtml "github.com/yuin/goldmark/renderer/html"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	gmhtml "github.com/yuin/goldmark/v2/renderer/html"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -168,8 +168,11 @@ const restlessText = "@octocat #123 gh-12 me/it#4 https://x.example www.x.exampl
 func rendered(t testing.TB, summary string) string {
 	t.Helper()
 	var page bytes.Buffer
-	markdown := goldmark.New(goldmark.WithExtensions(extension.GFM, extension.Footnote), goldmark.WithRendererOptions(gmhtml.WithUnsafe()))
-	if err := markdown.Convert([]byte(summary), &page); err != nil {
+	source := []byte(summary)
+	document := parser.New(parser.WithExtensions(extension.NewGFMParser(), extension.NewFootnoteParser())).Parse(source)
+	renderer := gmhtml.New(gmhtml.WithUnsafe(),
+		gmhtml.WithExtensions(extension.NewGFMHTMLRenderer(), extension.NewFootnoteHTMLRenderer()))
+	if err := renderer.Render(&page, source, document); err != nil {
 		t.Fatal(err)
 	}
 	return page.String()

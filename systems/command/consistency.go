@@ -1,6 +1,6 @@
 package command
 
-import "go.yaml.in/yaml/v3"
+import "go.yaml.in/yaml/v4"
 
 // Models are the names of consistency models. A file may have a single name instead of a list.
 type Models []string

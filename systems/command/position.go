@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // withLine adds its line to a mistake whose text begins with a key of the file, such as client.get.answers[1].

@@ -7,7 +7,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 )

@@ -17,7 +17,8 @@ import (
 	"net/http"
 	"strings"
 
-	"connectrpc.com/connect"
+	"connectrpc.com/connect/v2"
+	"connectrpc.com/connect/v2/connecthttp"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/emptypb"
 
@@ -105,23 +106,24 @@ type rawAnswer struct {
 // send sends an encoded message to the method at a path of the call's server.
 func (c Call) send(path string, message []byte) (rawAnswer, error) {
 	url := *c.Request.URL
-	url.Path = path
+	url.Path = ""
 	link := &transport{call: c}
-	client := connect.NewClient[emptypb.Empty, emptypb.Empty](link, url.String(), connect.WithGRPC(),
-		connect.WithReadMaxBytes(c.MaxBytes))
-	request := new(emptypb.Empty) // The unknown fields of an empty message can carry any message.
+	client := connect.NewClient(connecthttp.NewTransport(link, url.String(), connecthttp.WithGRPC(),
+		connecthttp.WithReadMaxBytes(c.MaxBytes)))
+	// The unknown fields of an empty message can carry any message.
+	request, response := new(emptypb.Empty), new(emptypb.Empty)
 	request.ProtoReflect().SetUnknown(message)
 	// Only the transport gets the context. The library would pass its deadline to the server, and a timeout would then
 	// sometimes arrive as an answer.
-	response, err := client.CallUnary(context.Background(), connect.NewRequest(request))
+	err := client.CallUnary(context.Background(), connect.Spec{Procedure: path}, request, response)
 	got := rawAnswer{Answer: Answer{Status: answers.GRPCOK, Metadata: link.metadata}}
 	failure, _ := errors.AsType[*connect.Error](err)
 	switch {
 	case link.err != nil:
 		return got, link.err
 	case err == nil:
-		got.response = response.Msg.ProtoReflect().GetUnknown()
-	case connect.IsWireError(err) && failure.Code() != 0:
+		got.response = response.ProtoReflect().GetUnknown()
+	case failure != nil && failure.IsRemote() && failure.Code() != 0:
 		got.Status = answers.GRPCStatus(uint32(failure.Code()))
 		got.Message = failure.Message()
 		got.details = failure.Details()
@@ -140,7 +142,7 @@ type transport struct {
 	err      error
 }
 
-// Do implements [connect.HTTPClient].
+// Do implements [connecthttp.HTTPClient].
 func (t *transport) Do(framed *http.Request) (*http.Response, error) {
 	request := framed.WithContext(t.call.Request.Context())
 	request.Host = t.call.Request.Host

@@ -157,7 +157,7 @@ var anyType = new(anypb.Any).ProtoReflect().Descriptor()
 func (c Call) errorToJSON(failure rawAnswer) ([]byte, error) {
 	details := make([]json.RawMessage, len(failure.details))
 	for i, detail := range failure.details {
-		encoded, err := proto.Marshal(&anypb.Any{TypeUrl: "type.googleapis.com/" + detail.Type(), Value: detail.Bytes()})
+		encoded, err := proto.Marshal(&anypb.Any{TypeUrl: "type.googleapis.com/" + detail.Type, Value: detail.Value})
 		if err != nil {
 			return nil, err
 		}

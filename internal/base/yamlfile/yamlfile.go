@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 )
 
 // maxBytes is the size of the largest file. The longest one that Capsize writes is a schedule with 10,000 steps, which

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/clusters/remains"
 	"github.com/capsize-raft/capsize/clusters/scratch"

@@ -1,7 +1,7 @@
 package rundir
 
 import (
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
