@@ -164,8 +164,7 @@ func TestInvalidInputIsReportedWithKeyValueAndRemedy(t *testing.T) {
 				c.args = []string{"--schedule=" + path}
 			}
 			_, err := resolved(t, c.file, c.env, c.args...)
-			var wrong *harness.UsageError
-			if !errors.As(err, &wrong) {
+			if _, ok := errors.AsType[*harness.UsageError](err); !ok {
 				t.Fatalf("error %v is no usage error", err)
 			}
 			for _, want := range c.want {

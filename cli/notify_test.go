@@ -47,7 +47,7 @@ func TestAWebhookReceivesTheResultWithoutMentions(t *testing.T) {
 	}))
 	defer server.Close()
 	night := &reports.Night{Status: 1, Tests: []reports.NightTest{
-		{Name: "etcd-register-kill", System: "etcd", Outcome: reports.Invalid, Run: &reports.NightRun{Digest: reports.Digest{Headline: "<!channel> @room a stale read"}}},
+		{Name: "etcd-register-kill", System: "etcd", Outcome: reports.Invalid, Run: &reports.NightRun{Headline: "<!channel> @room a stale read"}},
 	}}
 	if trouble := notified(t, server.URL+"/secret", night); trouble != "" {
 		t.Error(trouble)

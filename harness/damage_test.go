@@ -161,8 +161,8 @@ func TestDamageIsNamedAndHidesOnlyWhatDependsOnIt(t *testing.T) {
 	broken := copyRun(t, dir, false)
 	editLines(t, filepath.Join(broken.Node("n1"), "trace.jsonl"), func(lines [][]byte) [][]byte {
 		for _, line := range slices.Backward(lines) {
-			if at := bytes.Index(line, []byte(`"h":"`)); bytes.Contains(line, []byte(`"apply"`)) {
-				copy(line[at+len(`"h":"`):], "0123456789abcdef")
+			if _, after, _ := bytes.Cut(line, []byte(`"h":"`)); bytes.Contains(line, []byte(`"apply"`)) {
+				copy(after, "0123456789abcdef")
 				break
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -166,28 +167,29 @@ func readMapping(path string) (reading.Mapping, error) {
 
 // command returns the command that judges the file in the same way.
 func (o FileOptions) command(path, workload string) string {
-	command := fmt.Sprintf("%s check %s", reports.Program(), rundir.ShellPath(path))
+	var command strings.Builder
+	command.WriteString(fmt.Sprintf("%s check %s", reports.Program(), rundir.ShellPath(path)))
 	for _, flag := range []struct{ name, value string }{
 		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial}, {"total", o.Total},
 		{"lease", o.Lease}, {"mapping", o.Mapping},
 	} {
 		if flag.value != "" {
-			command += " --" + flag.name + " " + reports.ShellWord(flag.value)
+			command.WriteString(" --" + flag.name + " " + reports.ShellWord(flag.value))
 		}
 	}
 	if o.NegativeBalances {
-		command += " --allow-negative-balances"
+		command.WriteString(" --allow-negative-balances")
 	}
 	if o.RequireComplete {
-		command += " --require-complete"
+		command.WriteString(" --require-complete")
 	}
 	if o.CheckTimeout != 0 {
-		command += " --check-timeout " + o.CheckTimeout.String()
+		command.WriteString(" --check-timeout " + o.CheckTimeout.String())
 	}
 	if o.CheckMemory != 0 {
-		command += " --check-memory " + o.CheckMemory.String()
+		command.WriteString(" --check-memory " + o.CheckMemory.String())
 	}
-	return command
+	return command.String()
 }
 
 // RemoveTemporary removes the temporary files of [FileOptions.Judge], for a program that exits before it returns.

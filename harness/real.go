@@ -101,13 +101,11 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 			return p.makeRelease(ctx, release, installed)
 		},
 		Module: p.system.Module, OrderedTraces: p.system.isReference,
-		Hosts: deploy.Hosts{
-			Cluster: p.Cluster, BasePort: p.BasePort, ProbePort: p.ProbePort, Image: p.Image, KeepData: p.KeepData,
-			SSHHosts: p.Hosts, SSHKey: p.SSHKey, SSHKnownHosts: p.SSHKnownHosts, SSHConfig: p.SSHConfig,
-			KubeContext: p.KubeContext, KubeNamespace: p.KubeNamespace, KubePrivileges: p.KubePrivileges,
-			KubeStorageClass: p.KubeStorageClass,
-		},
-		Runs: p.Runs, AgentBinary: p.AgentBinary, Seed: p.Seed, TimeLimit: p.TimeLimit, LinkDelay: p.LinkDelay,
+		Cluster: p.Cluster, BasePort: p.BasePort, ProbePort: p.ProbePort, Image: p.Image, KeepData: p.KeepData,
+		SSHHosts: p.Hosts, SSHKey: p.SSHKey, SSHKnownHosts: p.SSHKnownHosts, SSHConfig: p.SSHConfig,
+		KubeContext: p.KubeContext, KubeNamespace: p.KubeNamespace, KubePrivileges: p.KubePrivileges,
+		KubeStorageClass: p.KubeStorageClass,
+		Runs:             p.Runs, AgentBinary: p.AgentBinary, Seed: p.Seed, TimeLimit: p.TimeLimit, LinkDelay: p.LinkDelay,
 		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)),
 		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports, Limits: r.limits,
 	}

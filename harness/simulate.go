@@ -126,7 +126,7 @@ func simulatedSpace(plan *Plan) (explore.System, error) {
 	space.Deletes = false
 	space.ExtraClients = false
 	for _, state := range schedule.States {
-		space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{State: state}, Count: 4})
+		space.Events = append(space.Events, explore.Event{State: state, Count: 4})
 	}
 	// About how often a node records these events in a test.
 	for count, kinds := range [][]string{
@@ -134,7 +134,7 @@ func simulatedSpace(plan *Plan) (explore.System, error) {
 		4: {"campaign", "votePersist", "voteSend"}, 16: {"snapTake", "compact", "append"},
 	} {
 		for _, kind := range kinds {
-			space.Events = append(space.Events, explore.Event{Trigger: schedule.Trigger{Trace: kind}, Count: count})
+			space.Events = append(space.Events, explore.Event{Trace: kind, Count: count})
 		}
 	}
 	return space, err

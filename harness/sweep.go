@@ -213,10 +213,9 @@ func (s *sweeping) stop() {
 
 func (s *sweeping) add(j judged) {
 	plan := j.simulation.plan
-	reached := coverage.Test{Results: j.Results, ListedTest: reports.ListedTest{
+	reached := coverage.Test{Results: j.Results,
 		Seed: plan.Seed, Verdict: j.Verdict, Title: reports.Lines(j.Title), Workload: plan.Workload, Nodes: plan.Nodes,
-		Rule: j.simulation.rule(),
-	}}
+		Rule: j.simulation.rule()}
 	if s.Cover {
 		reached.States = coverage.States(plan.nodeNames(), coverage.AimedAt(j.history))
 	}

@@ -71,8 +71,8 @@ func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed
 	case haveNodesFailed && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
 		r.failedStart = &failedStart{
-			Failure: trials.Failure{Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil},
-			steps:   complete.PossibleSteps(),
+			Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil,
+			steps: complete.PossibleSteps(),
 		}
 	}
 }

@@ -12,7 +12,7 @@ func TestOnlyTheGroupsThatChangedAreRecorded(t *testing.T) {
 	poll := func(groups int, commit uint64, leads string) Status {
 		var all []GroupStatus
 		for i := range groups {
-			g := GroupStatus{Group: strconv.Itoa(i), Status: Status{Term: 1, Role: "follower", Commit: commit}}
+			g := GroupStatus{Group: strconv.Itoa(i), Term: 1, Role: "follower", Commit: commit}
 			if g.Group == leads {
 				g.Term, g.Role = 2, "leader"
 			}
@@ -46,7 +46,7 @@ func TestEventsWithGroupsAreReadAsTheyWereWritten(t *testing.T) {
 		{Type: Invoke, F: "read", Key: "k", Node: "n1", Group: "7"},
 		{Process: Nemesis, Type: Info, F: "kill", Fault: &Fault{ID: 1, Name: "kill", Phase: Inject, Group: `a"b`}},
 		{Process: Observer, Type: Info, F: "status", Status: &Status{Up: true, Groups: &[]GroupStatus{
-			{Group: "a#2", Status: Status{Up: true, Term: 3, Role: "leader"}, Members: []string{"n1", "n2"}}, {Group: "a#1"},
+			{Group: "a#2", Up: true, Term: 3, Role: "leader", Members: []string{"n1", "n2"}}, {Group: "a#1"},
 		}}},
 		{Process: Observer, Type: Info, F: "state", State: &State{Parts: map[string]string{}, Groups: map[string]State{
 			"0": {At: 4, Parts: map[string]string{"content": "x"}}, "1": {At: 5, Parts: map[string]string{}},

@@ -76,8 +76,8 @@ func collectTypes(found map[string]reflect.Type, t reflect.Type) {
 			return
 		}
 		found[t.String()] = t
-		for i := range t.NumField() {
-			collectTypes(found, t.Field(i).Type)
+		for field := range t.Fields() {
+			collectTypes(found, field.Type)
 		}
 	}
 }
@@ -117,11 +117,11 @@ func describeType(goType string, types map[string]reflect.Type) string {
 // keys returns the keys of a YAML file that is decoded into a type.
 func keys(t reflect.Type) []string {
 	var found []string
-	for i := range t.NumField() {
-		name, options, _ := strings.Cut(t.Field(i).Tag.Get("yaml"), ",")
+	for field := range t.Fields() {
+		name, options, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		switch {
 		case options == "inline":
-			found = append(found, keys(t.Field(i).Type)...)
+			found = append(found, keys(field.Type)...)
 		case name != "" && name != "-":
 			found = append(found, name)
 		}

@@ -145,11 +145,12 @@ func (t *terminal) changed(c *ChangedCode) {
 	if !c.isNotable() {
 		return
 	}
-	text := oneLine(c.summary())
+	var text strings.Builder
+	text.WriteString(oneLine(c.summary()))
 	for _, field := range c.fields(maxPlacesInTerminal) {
-		text += "\n" + field.Key + ": " + oneLine(field.Value)
+		text.WriteString("\n" + field.Key + ": " + oneLine(field.Value))
 	}
-	t.item("changed", text)
+	t.item("changed", text.String())
 }
 
 func (c *ChangedCode) writeMarkdown(b *strings.Builder) {

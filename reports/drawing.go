@@ -80,11 +80,12 @@ func inkOf(classes string) template.HTMLAttr {
 			values[ink[0]] = ink[1]
 		}
 	}
-	attributes := `class="` + classes + `"`
+	var attributes strings.Builder
+	attributes.WriteString(`class="` + classes + `"`)
 	for _, name := range names {
-		attributes += " " + name + `="` + values[name] + `"`
+		attributes.WriteString(" " + name + `="` + values[name] + `"`)
 	}
-	return template.HTMLAttr(attributes) // classes and inks are ours
+	return template.HTMLAttr(attributes.String()) // classes and inks are ours
 }
 
 // textInkOf is inkOf for a text, whose letters have no outline.

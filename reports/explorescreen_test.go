@@ -14,7 +14,7 @@ func TestAPassingSearchFitsOnAScreenAndKeepsWhatQualifiesItsVerdict(t *testing.T
 	e := &Exploration{Verdict: "valid", Headline: "No violation", Rules: Checklist{{Result: RuleNotReached, NotTried: true}}}
 	for i := range 12 {
 		e.Advice = append(e.Advice, fmt.Sprint("advice ", i))
-		e.Known = append(e.Known, known.Count{Entry: known.Entry{Name: fmt.Sprint("bug ", i)}, Count: 1, Report: "a.html"})
+		e.Known = append(e.Known, known.Count{Name: fmt.Sprint("bug ", i), Count: 1, Report: "a.html"})
 	}
 	if text := e.screen(false); strings.Count(text, "advice") != 3 || strings.Count(text, "known") != 1 {
 		t.Errorf("with room for more:\n%s", text)

@@ -195,7 +195,7 @@ func (f *fixture) run() *Run {
 		Verdict: "valid", History: f.events,
 		Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded, Silences: true}, "pause": {Process: histories.ProcessPaused}},
 	}
-	for _, line := range strings.Split("name raftnode-register,seed 5,time-limit 30s,cluster local,nodes 5,image capsize-node:1,hosts,system raftnode,ready-limit 20s,workload register,concurrency 10,rate 1000,keys 40,ops-per-key 120,op-timeout 2s,nemesis partition;pause;kill;clock,nemesis-interval 5s,schedule,recovery-limit 10s,min-ok 100,check-timeout 1m0s,check-memory 2GiB", ",") {
+	for line := range strings.SplitSeq("name raftnode-register,seed 5,time-limit 30s,cluster local,nodes 5,image capsize-node:1,hosts,system raftnode,ready-limit 20s,workload register,concurrency 10,rate 1000,keys 40,ops-per-key 120,op-timeout 2s,nemesis partition;pause;kill;clock,nemesis-interval 5s,schedule,recovery-limit 10s,min-ok 100,check-timeout 1m0s,check-memory 2GiB", ",") {
 		key, value, _ := strings.Cut(line, " ")
 		r.Plan = append(r.Plan, Field{key, value})
 	}

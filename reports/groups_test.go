@@ -125,7 +125,7 @@ func TestADeletedGroupEndsWhenItsNameIsUsedAgain(t *testing.T) {
 	r := new(Run)
 	var changes histories.StatusChanges
 	for i, group := range []string{"a#1", "a#2", "a#2"} {
-		groups := []histories.GroupStatus{{Group: group, Status: histories.Status{Role: "leader", Term: uint64(i + 1)}}}
+		groups := []histories.GroupStatus{{Group: group, Role: "leader", Term: uint64(i + 1)}}
 		status, _ := changes.Of(histories.Status{Up: true, Groups: &groups})
 		r.History = append(r.History, histories.Event{
 			Time: time.Duration(i+1) * time.Second, Process: histories.Observer, Node: "n1", Status: &status,

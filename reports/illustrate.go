@@ -138,5 +138,5 @@ func (r *Run) backgroundOf(e *histories.Event) []happening {
 }
 
 func happeningAt(node string, at time.Duration, text string, guilty bool) happening {
-	return happening{Step: excerpt.Step{Line: excerpt.Line{At: at}, Text: text}, Node: node, Guilty: guilty}
+	return happening{At: at, Text: text, Node: node, Guilty: guilty}
 }

@@ -75,7 +75,7 @@ func (f *nodeFiles) causesOf(v invariants.Violation) []happening {
 		owner := cmp.Or(e.Owner, e.Node)
 		path := f.run.Traces[owner]
 		steps := []excerpt.Step{
-			{Line: excerpt.Line{At: time.Unix(0, e.Time).Sub(f.run.Started)}, Event: e, Text: excerpt.Describe(e)},
+			{At: time.Unix(0, e.Time).Sub(f.run.Started), Event: e, Text: excerpt.Describe(e)},
 		}
 		if file, _ := f.file(path); path != "" && file != nil {
 			steps = file.Led(e)

@@ -22,10 +22,9 @@ func ran(system, workload, faults string, outcome Outcome, headline string, by .
 	}
 	return NightTest{
 		Name: name, System: system, Workload: workload, Faults: faults, Cluster: "local", Outcome: outcome, Took: 43 * time.Second,
-		Run: &NightRun{Path: name + "/20261217T010203Z", Digest: Digest{
+		Run: &NightRun{Path: name + "/20261217T010203Z",
 			ID: "x", Name: name, Verdict: verdict, Headline: headline, By: by, Seed: 77,
-			Measures: Measures{PerSec: 987, LeaderLoss: Recoveries{Median: 612 * time.Millisecond}},
-		}},
+			PerSec: 987, LeaderLoss: Recoveries{Median: 612 * time.Millisecond}},
 	}
 }
 
@@ -53,7 +52,7 @@ func aNight() *Night {
 	fresh := ran("raftnode", "register", "pause", Invalid, lost, "linearizability")
 	fresh.Before = valid
 	for _, verdict := range []string{"invalid", "valid", "invalid", "invalid", harnessFailed} {
-		fresh.Again = append(fresh.Again, NightRun{Path: "raftnode-register-pause-again/1", Digest: Digest{Verdict: verdict}})
+		fresh.Again = append(fresh.Again, NightRun{Path: "raftnode-register-pause-again/1", Verdict: verdict})
 	}
 	alike := ran("raftnode", "contention", "pause", Invalid, lost, "linearizability")
 	alike.Before = []Outcome{Valid, Invalid}
@@ -71,7 +70,7 @@ func aNight() *Night {
 	undecided.Before = valid
 	broken := NightTest{Name: "nats-bank-kill", System: "nats", Workload: "bank", Faults: "kill", Outcome: Failed, Took: time.Minute}
 	for range 2 {
-		broken.Failed = append(broken.Failed, NightRun{Digest: Digest{Verdict: harnessFailed, Headline: "start n3: port 12044 is taken"}})
+		broken.Failed = append(broken.Failed, NightRun{Verdict: harnessFailed, Headline: "start n3: port 12044 is taken"})
 	}
 	retried := ran("nats", "set", "kill", Valid, "Every promise was kept.")
 	retried.Failed = broken.Failed[:1]
@@ -166,8 +165,8 @@ func TestNothingThatANightNamesBecomesMarkup(t *testing.T) {
 	n := aNight()
 	bad := ran(hostile, "register", "none", Invalid, hostile, hostile)
 	bad.Quarantine = &Quarantine{Until: hostile, Issue: "javascript:alert(1)", Expired: true}
-	bad.Again = []NightRun{{Path: "javascript:alert(1)", Digest: Digest{Verdict: string(checkers.Invalid)}}}
-	bad.Failed = []NightRun{{Path: `x" onclick="y`, Digest: Digest{Headline: hostile}}}
+	bad.Again = []NightRun{{Path: "javascript:alert(1)", Verdict: string(checkers.Invalid)}}
+	bad.Failed = []NightRun{{Path: `x" onclick="y`, Headline: hostile}}
 	n.Tests = append(n.Tests, bad)
 	n.Notes, n.Machine, n.Command, n.Removed = []string{hostile}, hostile, hostile, []string{hostile}
 	page, summary, junit, text := drawn(t, n)

@@ -28,15 +28,14 @@ type execution struct {
 
 func execute(t *testing.T, statements string) *Run {
 	t.Helper()
-	x := &execution{Run: Run{
+	x := &execution{
 		Dir: "run", Verdict: "invalid", Nodes: []string{"n1", "n2", "n3"}, Keys: &follow.Record{Nodes: map[string]follow.Node{}},
 		Faults: histories.FaultEffects{
 			"partition": {Links: true}, "clock": {ChangesProcessClock: true},
 			"pause":         {Process: histories.ProcessPaused, Silences: true},
 			"kill":          {Process: histories.ProcessEnded, Silences: true},
 			"power-failure": {Process: histories.ProcessEnded, Silences: true},
-		},
-	}}
+		}}
 	x.History = []histories.Event{{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptBegan}}
 	for _, node := range x.Nodes {
 		x.observe(node, follow.Stored, 99, 0)

@@ -29,7 +29,7 @@ func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
 			t.Errorf("the proof is not there once:\n%s", text)
 		}
 	}
-	test := NightTest{Name: "a", Outcome: Invalid, Run: &NightRun{Digest: Digest{Verdict: "invalid", Title: title, Headline: r.Headline}}}
+	test := NightTest{Name: "a", Outcome: Invalid, Run: &NightRun{Verdict: "invalid", Title: title, Headline: r.Headline}}
 	for _, write := range []func(io.Writer, *Night) error{WriteNightHTML, WriteNightSummary, WriteNightJUnit, WriteNightMessage} {
 		var b strings.Builder
 		if err := write(&b, &Night{Status: 1, Tests: []NightTest{test}}); err != nil {

@@ -72,7 +72,7 @@ func (p *Plan) drawFaults(seed uint64, c schedule.Circumstances) schedule.Schedu
 	system.Works, system.Leaderless = c.Works, c.Leaderless
 	for _, state := range schedule.States {
 		if !c.Leaderless {
-			system.Events = append(system.Events, explore.Event{Trigger: schedule.Trigger{State: state}})
+			system.Events = append(system.Events, explore.Event{State: state})
 		}
 	}
 	fixed := explore.Test{Nodes: p.Nodes, TimeLimit: p.TimeLimit, Nemesis: p.given.Nemesis}

@@ -19,7 +19,7 @@ func TestASeedGivesTheSameHistoryInNewAndReusedSimulators(t *testing.T) {
 		os.Args = []string{before[0], "-behaviour", name} // simulators get the flags of their test
 		s := &searching{t: t, plan: brief(t), program: hookedProgram(t), test: "^TestBehaviour$", call: "TestBehaviour#1"}
 		histories := func(first string, runs int) (all []replay.Record) {
-			seeds := share{Call: s.call, Seed: first, Step: 1, Runs: runs, Each: 1, wanted: wanted{History: true}}
+			seeds := share{Call: s.call, Seed: first, Step: 1, Runs: runs, Each: 1, History: true}
 			last := s.run(t.Context(), seeds, func(m message) { all = append(all, m.History) })
 			if last.Failure != "" || len(all) != runs {
 				t.Fatalf("%s: %d seeds: %s", name, len(all), last.Failure)

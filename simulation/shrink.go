@@ -169,7 +169,7 @@ func (k *shrinking) fails(ctx context.Context, c minimize.Case) (bool, error) {
 		return false, ctx.Err()
 	}
 	if k.smallest.plan != nil {
-		k.smaller = append(k.smaller, failed{plan: plan, message: message{Seed: m.Seed}})
+		k.smaller = append(k.smaller, failed{plan: plan, Seed: m.Seed})
 	}
 	k.smallest = failed{plan: plan, message: m}
 	return true, nil

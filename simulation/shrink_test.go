@@ -23,7 +23,7 @@ func TestTheSmallestTestThatFailsAgainIsReported(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k.smaller = append(k.smaller, failed{plan: plan, message: message{Seed: 1}})
+		k.smaller = append(k.smaller, failed{plan: plan, Seed: 1})
 	}
 
 	smallest, err := k.reportSmallest(t.Context())

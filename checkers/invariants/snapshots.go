@@ -2,6 +2,8 @@ package invariants
 
 // Snapshots: I14.
 
+import "slices"
+
 // snapshotMark is the state at an index according to a snapshot or to a node's start.
 type snapshotMark struct {
 	index, term  uint64
@@ -31,9 +33,9 @@ func (c *Checker) snapTake(n *node, e *Event) {
 
 // confAt returns the node's configuration after an index; nil if it is unknown.
 func (n *node) confAt(index uint64) *Conf {
-	for i := len(n.confs) - 1; i >= 0; i-- {
-		if n.confs[i].index <= index {
-			return n.confs[i].conf
+	for _, v := range slices.Backward(n.confs) {
+		if v.index <= index {
+			return v.conf
 		}
 	}
 	return nil

@@ -92,19 +92,19 @@ func product(one search.Model, parts int) search.Model {
 	if step == nil {
 		step = func(_ context.Context, state, input, output any) (bool, any) { return one.Step(state, input, output) }
 	}
-	all := search.Model{Reads: func(input any) bool { return one.Reads(input.(partInput).input) }}
-	all.Init = func() any { return slices.Repeat([]any{one.Init()}, parts) }
-	all.Equal = func(a, b any) bool { return slices.EqualFunc(a.([]any), b.([]any), equal) }
-	all.StepContext = func(ctx context.Context, state, input, output any) (bool, any) {
-		states, in := state.([]any), input.(partInput)
-		ok, next := step(ctx, states[in.part], in.input, output)
-		if !ok || equal(next, states[in.part]) {
-			return ok, state
-		}
-		states = slices.Clone(states)
-		states[in.part] = next
-		return true, states
-	}
+	all := search.Model{Reads: func(input any) bool { return one.Reads(input.(partInput).input) },
+		Init:  func() any { return slices.Repeat([]any{one.Init()}, parts) },
+		Equal: func(a, b any) bool { return slices.EqualFunc(a.([]any), b.([]any), equal) },
+		StepContext: func(ctx context.Context, state, input, output any) (bool, any) {
+			states, in := state.([]any), input.(partInput)
+			ok, next := step(ctx, states[in.part], in.input, output)
+			if !ok || equal(next, states[in.part]) {
+				return ok, state
+			}
+			states = slices.Clone(states)
+			states[in.part] = next
+			return true, states
+		}}
 	return all
 }
 

@@ -24,7 +24,7 @@ type Sums struct {
 }
 
 // counters are numbers without a floor. Most of their histories are decided by their order.
-var counters = Sums{Sums: search.Sums{First: []int64{0}}, Of: func(op *histories.Operation) (o search.SumOp, ok bool) {
+var counters = Sums{First: []int64{0}, Of: func(op *histories.Operation) (o search.SumOp, ok bool) {
 	result, returned := op.Output.Int()
 	if op.F == "read" {
 		if op.Type == histories.OK {

@@ -1,6 +1,7 @@
 package transactions
 
 import (
+	"maps"
 	"slices"
 )
 
@@ -67,12 +68,8 @@ func serial(txns []Txn, before func(a, b *Txn) bool) bool {
 				continue
 			}
 			next := make(store, len(now)+1)
-			for k, list := range now {
-				next[k] = list
-			}
-			for k, list := range wrote {
-				next[k] = list
-			}
+			maps.Copy(next, now)
+			maps.Copy(next, wrote)
 			done[i] = true
 			if search(next) {
 				return true

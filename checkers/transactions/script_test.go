@@ -66,7 +66,7 @@ func parseMicro(t testing.TB, text string) Micro {
 		m.Nil = true
 	case strings.HasPrefix(value, "["):
 		m.List = []int64{}
-		for _, word := range strings.Fields(strings.Trim(value, "[]")) {
+		for word := range strings.FieldsSeq(strings.Trim(value, "[]")) {
 			m.List = append(m.List, int64(number(t, word)))
 		}
 	case value != "":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // The order of a register's versions comes from transactions that read before they wrote. To refute a model with
@@ -294,12 +295,13 @@ func (c *check) versionCycle(edges []edge) (cycle []int32) {
 }
 
 func (c *check) explainVersions(k int32, cycle []int32) Anomaly {
-	text := fmt.Sprintf("the values of register %s were observed in a cycle, each before the next:", c.keys[k].name)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("the values of register %s were observed in a cycle, each before the next:", c.keys[k].name))
 	a := Anomaly{Key: c.keys[k].name}
 	for _, t := range cycle {
 		a.Txns = append(a.Txns, int(t))
-		text += fmt.Sprintf(" %d (of %s)", c.wrote(t, k), c.name(t))
+		text.WriteString(fmt.Sprintf(" %d (of %s)", c.wrote(t, k), c.name(t)))
 	}
-	a.Text = text
+	a.Text = text.String()
 	return a
 }

@@ -122,7 +122,7 @@ func ofPartialViews(rng *rand.Rand, m Model, registers bool) []Txn {
 		for !maySee(m, order, next) {
 			next.sees = rng.UintN(1 << i)
 		}
-		s, c := &simulation{plan: plan{registers: registers}}, &client{wrote: store{}}
+		s, c := &simulation{registers: registers}, &client{wrote: store{}}
 		for j := range txn.Micros {
 			s.perform(c, &txn.Micros[j], snapshotOf(order, next.sees))
 		}

@@ -212,7 +212,7 @@ func kubectlsOf(c *checker, text string) (pids []int) {
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", c.Process.Pid))
 	for _, list := range lists {
 		children, _ := os.ReadFile(list)
-		for _, child := range strings.Fields(string(children)) {
+		for child := range strings.FieldsSeq(string(children)) {
 			if line, _ := os.ReadFile("/proc/" + child + "/cmdline"); bytes.Contains(line, []byte(text)) {
 				pid, _ := strconv.Atoi(child)
 				pids = append(pids, pid)

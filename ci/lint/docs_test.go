@@ -83,13 +83,13 @@ func yamlKeys(of reflect.Type, outer ...reflect.Type) []string {
 		return yamlKeys(of.Elem(), outer...)
 	case reflect.Struct:
 		var keys []string
-		for i := range of.NumField() {
-			key, inline, tagged := strings.Cut(of.Field(i).Tag.Get("yaml"), ",")
+		for field := range of.Fields() {
+			key, inline, tagged := strings.Cut(field.Tag.Get("yaml"), ",")
 			if key != "" && key != "-" {
 				keys = append(keys, key)
 			}
 			if key != "" || tagged && inline == "inline" {
-				keys = append(keys, yamlKeys(of.Field(i).Type, append(outer, of)...)...)
+				keys = append(keys, yamlKeys(field.Type, append(outer, of)...)...)
 			}
 		}
 		return keys

@@ -184,7 +184,7 @@ func (r *run) answers(all ...*operation) {
 }
 
 func write(key string, value, revision int64) *operation {
-	return &operation{f: "write", key: key, input: histories.Int(value), answer: answer{outcome: ok, revision: revision}}
+	return &operation{f: "write", key: key, input: histories.Int(value), outcome: ok, revision: revision}
 }
 
 func anyOperation(*operation) bool { return true }

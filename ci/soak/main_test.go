@@ -12,7 +12,7 @@ import (
 func night(verdicts ...harness.Status) *reports.Night {
 	n := new(reports.Night)
 	for _, verdict := range verdicts {
-		run := reports.NightRun{Path: "a/b", Digest: reports.Digest{Verdict: verdict.String(), Headline: "the reason"}}
+		run := reports.NightRun{Path: "a/b", Verdict: verdict.String(), Headline: "the reason"}
 		n.Tests = append(n.Tests, reports.NightTest{Run: &run, Outcome: reports.Outcome(run.Verdict)})
 	}
 	return n
@@ -29,8 +29,8 @@ func TestStatusCountsVerdicts(t *testing.T) {
 		"two of four undecided":    {night(valid, failed, valid, unknown), unknown},
 		"one invalid":              {night(valid, valid, valid, invalid), invalid},
 		"no run":                   {night(), unknown},
-		"no fault took effect":     {&reports.Night{Tests: []reports.NightTest{{Run: &reports.NightRun{Digest: reports.Digest{Verdict: "valid"}}, Outcome: reports.Calm}}}, unknown},
-		"harness failed, then not": {&reports.Night{Tests: []reports.NightTest{{Run: night(valid).Tests[0].Run, Failed: []reports.NightRun{{Digest: reports.Digest{Verdict: failed.String()}}}}}}, unknown},
+		"no fault took effect":     {&reports.Night{Tests: []reports.NightTest{{Run: &reports.NightRun{Verdict: "valid"}, Outcome: reports.Calm}}}, unknown},
+		"harness failed, then not": {&reports.Night{Tests: []reports.NightTest{{Run: night(valid).Tests[0].Run, Failed: []reports.NightRun{{Verdict: failed.String()}}}}}, unknown},
 	} {
 		if got := count(test.night).status(26); got != test.want {
 			t.Errorf("%s: status %s, want %s", name, got, test.want)

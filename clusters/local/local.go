@@ -201,8 +201,8 @@ func (c *Cluster) makeDirs() error {
 // other files there are not ours.
 func (c *Cluster) removeDirs() error {
 	var problems []error
-	for i := len(c.made) - 1; i >= 0; i-- {
-		if dir := c.made[i]; dir == c.options.Dir {
+	for _, dir := range slices.Backward(c.made) {
+		if dir == c.options.Dir {
 			_ = os.Remove(dir) // not empty: see above
 		} else {
 			problems = append(problems, os.RemoveAll(dir))

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/internal/subnets"
@@ -58,18 +59,19 @@ func (c *Cluster) writeNames() error {
 // namesOn returns the /etc/hosts of a node. No name server can supply a hidden name, because a namespace has no route
 // beyond its subnet.
 func (c *Cluster) namesOn(reader string) string {
-	text := "127.0.0.1 localhost\n::1 localhost\n"
+	var text strings.Builder
+	text.WriteString("127.0.0.1 localhost\n::1 localhost\n")
 	if machine, err := os.Hostname(); err == nil && !slices.Contains(c.nodes, machine) {
-		text += "127.0.1.1 " + machine + "\n" // some programs look it up when they start
+		text.WriteString("127.0.1.1 " + machine + "\n") // some programs look it up when they start
 	}
 	for i, node := range c.nodes {
 		address := c.network.addresses[i]
 		if c.hidden[reader] && node != reader {
 			address = "#"
 		}
-		text += fmt.Sprintf("%-15s %s\n", address, node)
+		text.WriteString(fmt.Sprintf("%-15s %s\n", address, node))
 	}
-	return text
+	return text.String()
 }
 
 // HideNames implements [clusters.NameHider].

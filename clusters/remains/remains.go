@@ -69,12 +69,13 @@ func stopProcesses(ctx context.Context, sh Shell, run, dir string) error {
 	if err != nil || len(left) == 0 {
 		return errors.Join(err, removeCgroups(ctx, sh, run))
 	}
-	kill := "kill -s KILL"
+	var kill strings.Builder
+	kill.WriteString("kill -s KILL")
 	for _, u := range left {
-		kill += " " + strconv.Itoa(u.pid)
+		kill.WriteString(" " + strconv.Itoa(u.pid))
 	}
 	// Some may have ended. A frozen process only dies when it is thawed.
-	if _, err := sh(ctx, kill+" 2>/dev/null; "+thawCommand(run)); err != nil {
+	if _, err := sh(ctx, kill.String()+" 2>/dev/null; "+thawCommand(run)); err != nil {
 		return err
 	}
 	if left, err = wait(ctx, sh, dir, killLimit, func(users []user) bool { return len(users) == 0 }); err != nil {

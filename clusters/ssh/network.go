@@ -106,16 +106,17 @@ func (t *networkTest) listen(ctx context.Context, h *host, hosts []*host) {
 			peers = append(peers, peer.bound.String())
 		}
 	}
-	command := "LC_ALL=C exec perl -e"
+	var command strings.Builder
+	command.WriteString("LC_ALL=C exec perl -e")
 	for _, word := range []string{
 		networkScript, t.token, h.bound.String(), strconv.Itoa(t.Preflight.ProbePort), strings.Join(ports, ","),
 		strings.Join(peers, ","),
 	} {
-		command += " " + remains.Quote(word)
+		command.WriteString(" " + remains.Quote(word))
 	}
 	l := t.listeners[h]
 	_, err := withTimeout(ctx, h, callLimit, func(context.Context) (struct{}, error) {
-		return struct{}{}, h.start(&l.script, command)
+		return struct{}{}, h.start(&l.script, command.String())
 	})
 	if err == nil && h.track(func() { l.read(h.quit) }) {
 		if l.running = l.await(ctx, callLimit, "ready"); l.running {

@@ -25,10 +25,9 @@ func (a asked) Capabilities() systems.Capabilities {
 func TestANodeThatIsDownMustNotBeReady(t *testing.T) {
 	for want, whileDown := range map[Outcome]error{Kept: errors.New("connection refused"), Broken: nil} {
 		s := newStore(t, "")
-		b := &bench{Target: Target{
+		b := &bench{
 			System: asked{ready: func() error { return whileDown }}, Cluster: s, Signal: s.signal, Start: s.start,
-			Limit: time.Minute, Serves: func(context.Context, string) error { return nil },
-		}}
+			Limit: time.Minute, Serves: func(context.Context, string) error { return nil }}
 		if outcome, seen := readiness(t.Context(), b); outcome != want {
 			t.Errorf("%s, want %s: %s", outcome, want, seen)
 		}
@@ -50,7 +49,7 @@ func TestASystemWithoutSwapsIsSentNone(t *testing.T) {
 	for _, name := range ofSwaps {
 		for swapless, want := range map[bool]Outcome{true: Untested, false: Kept} {
 			g := guarantee{name: name, test: func(context.Context, *bench) (Outcome, string) { return Kept, "" }}
-			b := &bench{Target: Target{Swapless: swapless}}
+			b := &bench{Swapless: swapless}
 			if outcome, seen := b.test(t.Context(), g, nil); outcome != want {
 				t.Errorf("%s is %s, want %s: %s", name, outcome, want, seen)
 			}

@@ -390,7 +390,7 @@ func TestAnElectionBeforeTheLeaderIsKilledIsAwaited(t *testing.T) {
 		leader := map[bool]string{true: "n1", false: "n2"}[s.kills == 0]
 		return histories.Status{Role: map[bool]string{true: "leader"}[node == leader], Term: uint64(2 + s.kills)}, nil
 	}
-	b := &bench{Target: Target{Cluster: s, Signal: s.signal, Start: s.start, Serves: serves, Status: status, Limit: time.Minute}}
+	b := &bench{Cluster: s, Signal: s.signal, Start: s.start, Serves: serves, Status: status, Limit: time.Minute}
 	if outcome, seen := newLeader(t.Context(), b); outcome != Kept {
 		t.Errorf("%s: %s", outcome, seen)
 	}
@@ -464,7 +464,7 @@ func TestAWriteReachesTheLeaderOnlyIfARuleDescribesTheFollowers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, seen := readsSeeWrites(t.Context(), &bench{Target: Target{System: system, Cluster: s, AmbiguousFollowers: true}})
+		_, seen := readsSeeWrites(t.Context(), &bench{System: system, Cluster: s, AmbiguousFollowers: true})
 		if !strings.Contains(seen, c.want) {
 			t.Errorf("%s: %s", c.rule, seen)
 		}

@@ -68,7 +68,7 @@ func TestSignsOfUndeclaredGroupsLeadToAWarning(t *testing.T) {
 		"another member":            {2, 2, two, nil, []histories.GroupStatus{{Group: "0", Members: []string{"7"}}}, "7 of the group 0"},
 	} {
 		s := &sharded{counters: c.counters, leaders: c.leaders, revisions: make(map[uint32]int64)}
-		b := &bench{Target: Target{System: shardedSystem{s}, Cluster: s, Groups: c.declared}}
+		b := &bench{System: shardedSystem{s}, Cluster: s, Groups: c.declared}
 		b.Log = func(_ context.Context, node string, each func(string)) {
 			for term := range strings.FieldsSeq(c.won[node]) {
 				each("became leader at term " + term)
@@ -90,7 +90,7 @@ func TestEachGroupNeedsOneLeader(t *testing.T) {
 	for leaders, want := range map[[2]string]string{
 		{"n1", "n2"}: "", {"n1", ""}: "in group b: no node reports", {"n1 n3", "n2"}: "in group a: n1 and n3 both report",
 	} {
-		b := &bench{Target: Target{Cluster: new(sharded)}}
+		b := &bench{Cluster: new(sharded)}
 		b.Status = func(_ context.Context, node string) (histories.Status, error) {
 			groups := []histories.GroupStatus{{Group: "a"}, {Group: "b"}}
 			for i := range groups {

@@ -96,7 +96,7 @@ func TestWatchesAndDeletesAreChecked(t *testing.T) {
 		{ofDeletes, "keeps deleted keys", Broken, "was deleted, but has the value"},
 		{ofDeletes, "always has a revision", Broken, "the delete of a missing key returned revision"},
 	} {
-		outcome, seen := c.test(t.Context(), &bench{Target: Target{System: &changeLog{bug: c.bug}, Cluster: &store{}}})
+		outcome, seen := c.test(t.Context(), &bench{System: &changeLog{bug: c.bug}, Cluster: &store{}})
 		if outcome != c.want || !strings.Contains(seen, c.seen) {
 			t.Errorf("%s of a store that %q: %s: %s; want %s: %s", c.name, c.bug, outcome, seen, c.want, c.seen)
 		}

@@ -47,7 +47,7 @@ func TestTheOperationsOfAWorkloadAreChecked(t *testing.T) {
 		"refuses": "broken: no add succeeded without any fault: no answer rule matches: 404",
 		"loses":   "broken: without any fault: ",
 	} {
-		b := &bench{Target: Target{System: &sets{bug: bug, elements: make(map[string][]int64)}, Cluster: &store{}}}
+		b := &bench{System: &sets{bug: bug, elements: make(map[string][]int64)}, Cluster: &store{}}
 		outcome, seen := b.performWorkload(t.Context(), w)
 		if got := string(outcome) + ": " + seen; !strings.HasPrefix(got, want) {
 			t.Errorf("a store that %q: %s, want %s", bug, got, want)

@@ -144,7 +144,7 @@ func TestAnUndecidedFailureIsKeptAndTriedAgain(t *testing.T) {
 		suspect(b)
 		clear(b.bugs)
 		b.changeVariants = func(e *reports.Exploration) error {
-			e.Known = []known.Count{{Entry: known.Entry{Kind: "two-leaders"}, Count: 1}}
+			e.Known = []known.Count{{Kind: "two-leaders", Count: 1}}
 			return nil
 		}
 		b.night("No failure.")

@@ -211,9 +211,9 @@ func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error 
 	}
 	fields := make(map[string]reflect.Type)
 	var names []string
-	for i := range kind.NumField() {
-		if name, _, _ := strings.Cut(kind.Field(i).Tag.Get("yaml"), ","); name != "" {
-			fields[name], names = kind.Field(i).Type, append(names, name)
+	for field := range kind.Fields() {
+		if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" {
+			fields[name], names = field.Type, append(names, name)
 		}
 	}
 	for i := 0; i+1 < len(node.Content); i += 2 {

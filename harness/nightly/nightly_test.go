@@ -78,9 +78,8 @@ func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, e
 		effective = nil
 	}
 	err = harness.Facts{ID: id, Started: began}.Save(harness.Directory(dir))
-	return reports.NightRun{Path: plan.Name + "/" + filepath.Base(dir), Digest: reports.Digest{
-		ID: id, Name: plan.Name, Started: began, Seed: plan.Seed, Verdict: verdict, By: []string{"linearizability"}, Faults: effective, Measures: reports.Measures{PerSec: 1000},
-	}}, err
+	return reports.NightRun{Path: plan.Name + "/" + filepath.Base(dir),
+		ID: id, Name: plan.Name, Started: began, Seed: plan.Seed, Verdict: verdict, By: []string{"linearizability"}, Faults: effective, PerSec: 1000}, err
 }
 
 func (w *world) night(ctx context.Context, text string, change ...func(*Options)) (*reports.Night, string) {

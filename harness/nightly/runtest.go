@@ -193,7 +193,7 @@ func (j *job) runPlan(ctx context.Context, plan harness.Plan) reports.NightRun {
 	index := j.addRun(reports.Made{Name: plan.Name, Seed: plan.Seed, Started: started})
 	newID := func() string {
 		id := rundir.NewID(started)
-		j.updateRun(index, reports.NightRun{Digest: reports.Digest{ID: id}})
+		j.updateRun(index, reports.NightRun{ID: id})
 		return id
 	}
 	run, err := j.Run(context.WithValue(ctx, newIDKey{}, newID), plan)

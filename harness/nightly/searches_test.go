@@ -76,9 +76,9 @@ func TestASearchIsRemovedWithItsNightlyRun(t *testing.T) {
 }
 
 func TestTheSummaryCountsEachKnownFindingThatOccurred(t *testing.T) {
-	stale := known.Count{Entry: known.Entry{Kind: "stale-read"}, Count: 2}
-	named := known.Count{Entry: known.Entry{Kind: "crash", Match: "panic", Name: "ticket 123"}, Count: 1}
-	absent := known.Count{Entry: known.Entry{Kind: "lost-write"}}
+	stale := known.Count{Kind: "stale-read", Count: 2}
+	named := known.Count{Kind: "crash", Match: "panic", Name: "ticket 123", Count: 1}
+	absent := known.Count{Kind: "lost-write"}
 	searches := []*reports.Exploration{{Known: []known.Count{stale, absent}}, {Known: []known.Count{stale, named}}}
 	want := "; known findings: ticket 123 in 1 test, {kind: stale-read} in 4 tests"
 	if got := describeAccepted(searches); got != want {

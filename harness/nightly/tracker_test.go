@@ -329,7 +329,7 @@ func TestAFailureThatCannotBeJudgedIsDroppedAndNotGone(t *testing.T) {
 	withOneFailure(t, "the user has accepted it", func(b *buggy, _ string) {
 		clear(b.bugs)
 		b.changeVariants = func(e *reports.Exploration) error {
-			e.Known = []known.Count{{Entry: known.Entry{Kind: "crash"}, Count: 1}}
+			e.Known = []known.Count{{Kind: "crash", Count: 1}}
 			return nil
 		}
 		b.night("No failure; 1 dropped.")
@@ -506,9 +506,7 @@ func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 	withOneFailure(t, "single run", func(b *buggy, _ string) {
 		order := b.orders[len(b.orders)-1]
 		j := &job{
-			Options: Options{
-				Matrix: newMatrix("matrix"), Runs: b.runs, Checker: "checker", Out: io.Discard, runSearch: b.search,
-			},
+			Matrix: newMatrix("matrix"), Runs: b.runs, Checker: "checker", Out: io.Discard, runSearch: b.search,
 			tests: []Test{{Plan: order.plan, Expect: reports.ExpectValid}}, dir: b.t.TempDir(),
 			record: &reports.Night{Tests: make([]reports.NightTest, 1)},
 		}

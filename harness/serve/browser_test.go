@@ -180,7 +180,7 @@ func TestTheNumberOfWatchedRunsIsLimited(t *testing.T) {
 	defer func() { _ = server.Close() }()
 	var first *watch
 	for i := range maxWatched + 1 {
-		run := site.Run{Digest: reports.Digest{Name: "demo", Started: time.Unix(int64(i), 0)}, GoesOn: true}
+		run := site.Run{Name: "demo", Started: time.Unix(int64(i), 0), GoesOn: true}
 		run.Path = writeRun(t, root, run.Digest)
 		watch := server.watched.of(run, server.store.Directory(run.Path), nil)
 		if i == 0 {

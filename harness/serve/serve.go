@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -131,7 +132,7 @@ func show(w http.ResponseWriter, status int, draw func(io.Writer) error) {
 }
 
 func writeError(w http.ResponseWriter, status int, what, why string) {
-	show(w, status, (&site.Trouble{Page: site.Page{Title: what}, What: what, Why: why}).Write)
+	show(w, status, (&site.Trouble{Title: what, What: what, Why: why}).Write)
 }
 
 func notFound(w http.ResponseWriter) {
@@ -207,9 +208,9 @@ func (s *Server) compare(w http.ResponseWriter, r *http.Request) {
 	}
 	pair := &site.Pair{}
 	found := 0
-	for i := len(runs) - 1; i >= 0; i-- {
-		if runs[i].Path == paths[0] || runs[i].Path == paths[1] {
-			pair.Runs[found] = runs[i]
+	for _, run := range slices.Backward(runs) {
+		if run.Path == paths[0] || run.Path == paths[1] {
+			pair.Runs[found] = run
 			found++
 		}
 	}
@@ -276,7 +277,7 @@ func (s *Server) run(w http.ResponseWriter, dir string) {
 
 // pageOf returns the page of a run, with the other runs of its test.
 func pageOf(runs []site.Run, dir string) *site.RunPage {
-	page := &site.RunPage{Run: site.Run{Path: dir}}
+	page := &site.RunPage{Path: dir}
 	for _, run := range runs {
 		if run.Path == dir {
 			page.Run = run

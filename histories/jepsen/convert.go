@@ -224,8 +224,8 @@ func (c *converter) invocationOf(o *op) *invocation {
 	if !o.anonymous {
 		return c.open[o.Process]
 	}
-	for i := len(c.unnamed) - 1; i >= 0; i-- {
-		if begun := c.unnamed[i]; begun.f == o.F || o.F == "" || transaction(o.F, &o.value) {
+	for i, begun := range slices.Backward(c.unnamed) {
+		if begun.f == o.F || o.F == "" || transaction(o.F, &o.value) {
 			c.unnamed = append(c.unnamed[:i:i], c.unnamed[i+1:]...)
 			return begun
 		}

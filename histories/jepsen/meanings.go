@@ -218,8 +218,8 @@ func (c *converter) report() reading.Report {
 		return meaning == reading.Ignore && c.output[name] != "" && c.reader.Mapping.Input[name] == ""
 	})
 	r := reading.Report{
-		Format:   [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
-		Mapping:  reading.Mapping{Operations: c.operations, Input: c.fields, Output: c.output, Outcomes: c.outcomes},
+		Format:     [...]string{EDN: "Jepsen's EDN", JSON: "Jepsen's JSON", Log: "Jepsen's log"}[c.reader.Syntax],
+		Operations: c.operations, Input: c.fields, Output: c.output, Outcomes: c.outcomes,
 		Disorder: c.order.disorder, Unordered: c.unordered, Jepsen: true, Uninvoked: c.uninvoked,
 		Unread: c.unread, Guessed: c.guessed, Cut: c.beginning.evidence(), LacksTimes: c.lacksTimes,
 	}

@@ -209,10 +209,8 @@ func withInvocations(completions []op) []op {
 
 func invocationFor(completion *op) op {
 	return op{
-		Event: histories.Event{
-			Process: completion.Process, F: completion.F, Key: completion.Key, Node: completion.Node,
-			Stale: completion.Stale, Final: completion.Final,
-		},
+		Process: completion.Process, F: completion.F, Key: completion.Key, Node: completion.Node,
+		Stale: completion.Stale, Final: completion.Final,
 		value: completion.value, offsets: completion.offsets, rewinds: completion.rewinds,
 		line: completion.line, index: noIndex,
 	}

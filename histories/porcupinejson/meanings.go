@@ -43,9 +43,8 @@ func (f *file) interpret() (*meanings, error) {
 		return nil, reading.ErrTooManyNames
 	}
 	m.structs = f.dialect(m.uses)
-	m.report = reading.Report{Format: "Porcupine's JSON", Mapping: reading.Mapping{
-		Operations: make(map[string]string), Input: f.inputs, Output: f.outputs, Outcomes: make(map[string]string),
-	}}
+	m.report = reading.Report{Format: "Porcupine's JSON",
+		Operations: make(map[string]string), Input: f.inputs, Output: f.outputs, Outcomes: make(map[string]string)}
 	if f.etcd {
 		m.describeEtcd()
 	}

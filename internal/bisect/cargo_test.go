@@ -77,6 +77,6 @@ func builderOf(t *testing.T, r repo) *builder {
 	plan := harness.DefaultPlan()
 	plan.System = "command"
 	failed := &failure{file: file, checkout: r.dir, repository: r.dir}
-	failed.Outcome = &trial.Outcome{Test: trial.Test{Plan: plan}}
+	failed.Outcome = &trial.Outcome{Plan: plan}
 	return &builder{failure: failed, tree: tree, toTree: move{r.dir, tree.root}}
 }

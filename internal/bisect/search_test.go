@@ -278,11 +278,11 @@ func TestAShortBudgetNamesOnlyACommitThatNearlyAlwaysFails(t *testing.T) {
 		outcome       Outcome
 		says          string
 	}{
-		{tally{Counts: recurrence.Counts{Failed: 7, Passed: 7}}, tally{Counts: recurrence.Counts{Passed: 100}}, Range, "0..1 (1 commit) or older"},
-		{tally{Counts: recurrence.Counts{Failed: 7, Passed: 7}}, tally{Counts: recurrence.Counts{Passed: recurrence.MaxPasses}}, Found, "0 of 300"},
-		{tally{Counts: recurrence.Counts{Failed: 7, Passed: 7}}, tally{Counts: recurrence.Counts{Passed: 100}, spent: thoroughTime}, Found, "0 of 100"},
-		{tally{Counts: recurrence.Counts{Failed: 7}}, tally{Counts: recurrence.Counts{Passed: 14}}, Found, "the time did not suffice"},
-		{tally{Counts: recurrence.Counts{Failed: 7}}, tally{Counts: recurrence.Counts{Passed: 4}}, Range, "the budget has ended"},
+		{tally{Failed: 7, Passed: 7}, tally{Passed: 100}, Range, "0..1 (1 commit) or older"},
+		{tally{Failed: 7, Passed: 7}, tally{Passed: recurrence.MaxPasses}, Found, "0 of 300"},
+		{tally{Failed: 7, Passed: 7}, tally{Passed: 100, spent: thoroughTime}, Found, "0 of 100"},
+		{tally{Failed: 7}, tally{Passed: 14}, Found, "the time did not suffice"},
+		{tally{Failed: 7}, tally{Passed: 4}, Range, "the budget has ended"},
 	} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(errBudget)

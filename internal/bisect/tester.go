@@ -50,7 +50,7 @@ type tester struct {
 func newTester(f *failure, tree *workTree, budget *budgetClock) *tester {
 	return &tester{
 		budget:  budget,
-		builder: builder{failure: f, tree: tree, toTree: move{f.checkout, tree.root}},
+		failure: f, tree: tree, toTree: move{f.checkout, tree.root},
 		subject: &subject.Subject{
 			Plan: harness.Plan{Seed: harness.NewSeed()}, Shard: 1, Shards: 1, Timing: subject.TimingOf(f.Plan.Cluster),
 		},

@@ -8,7 +8,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/clusters/local"
-	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
@@ -62,7 +61,7 @@ func (logging) Process(c clusters.Cluster, node string) clusters.Process {
 
 func TestTheUserCanCollectAssertionsElsewhere(t *testing.T) {
 	const elsewhere = rundir.AssertionsVariable + "=/elsewhere"
-	d := deployed(t, Plan{Plan: probe.Plan{NodeEnv: []string{elsewhere}}}, nil, nil)
+	d := deployed(t, Plan{NodeEnv: []string{elsewhere}}, nil, nil)
 	if env := d.prepare(clusters.Process{Log: "/host/db.log"}).Env; env[len(env)-1] != elsewhere {
 		t.Errorf("%q: the last value counts", env)
 	}

@@ -51,17 +51,18 @@ func (d *Deployment) describeLeftovers() string {
 	case "kubernetes":
 		return fmt.Sprintf("pods of run %s, which expire within two minutes", d.record.ID)
 	case "ssh":
-		command := reports.Program() + " clean --hosts " + reports.ShellWord(strings.Join(d.plan.SSHHosts, ","))
+		var command strings.Builder
+		command.WriteString(reports.Program() + " clean --hosts " + reports.ShellWord(strings.Join(d.plan.SSHHosts, ",")))
 		for _, flag := range [][2]string{
 			{"ssh-key", d.plan.SSHKey}, {"ssh-known-hosts", d.plan.SSHKnownHosts}, {"ssh-config", d.plan.SSHConfig},
 		} {
 			if flag == [2]string{"ssh-config", openssh.NoConfig} {
-				command += " --ssh-config none"
+				command.WriteString(" --ssh-config none")
 			} else if flag[1] != "" {
-				command += " --" + flag[0] + " " + rundir.ShellPath(flag[1])
+				command.WriteString(" --" + flag[0] + " " + rundir.ShellPath(flag[1]))
 			}
 		}
-		return fmt.Sprintf("directories of run %s on its hosts: %s", d.record.ID, command)
+		return fmt.Sprintf("directories of run %s on its hosts: %s", d.record.ID, command.String())
 	default:
 		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", d.record.Dir.Cluster(),
 			reports.Program(), rundir.ShellPath(d.plan.Runs))

@@ -71,16 +71,14 @@ func (d *Deployment) newPhases() *phases.Run {
 		Plan: d.plan.Plan, System: system,
 		Clock: d.interruption.Clock, Interruption: d.interruption, History: d.record.Recorder,
 		Observer: observer.New(d.record.Recorder, system.Groups.Main),
-		Hooks: probe.Hooks{
-			Say: d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
-			ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces, Upgrade: d.finalUpgrade(),
-			WatchLoad:    watchLoad,
-			AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
-			AfterFinalReads: func(_ time.Duration, timedOut bool) {
-				if timedOut {
-					d.readsTimedOut.Store(true)
-				}
-			},
+		Say:      d.progress.Say, Note: d.record.Note, Output: d.output, AfterServing: d.watchServers,
+		ReadFile: d.readFile, WriteFile: d.writeFile, EndTraces: d.endTraces, Upgrade: d.finalUpgrade(),
+		WatchLoad:    watchLoad,
+		AwaitRelease: func(ctx context.Context, node string) { d.injector.AwaitRelease(ctx, node) },
+		AfterFinalReads: func(_ time.Duration, timedOut bool) {
+			if timedOut {
+				d.readsTimedOut.Store(true)
+			}
 		},
 	}, phasesCluster{d})
 }

@@ -80,7 +80,7 @@ func New(options Options) (*Draft, error) {
 		return nil, err
 	}
 	w := &writer{
-		Draft: Draft{Templates: make(map[string]string), Nodes: 3}, repo: repo, path: path,
+		Templates: make(map[string]string), Nodes: 3, repo: repo, path: path,
 		name: plainName(filepath.Base(repo.root)), client: *cmp.Or(options.Client, new(Client)),
 	}
 	if repo.isPartial {

@@ -61,7 +61,7 @@ func (w *writer) findPorts(c *cluster, a *api) []*port {
 	isOnlyOne := len(ports) == 1 || len(published) == 1 && published[0] == ports[0]
 	if !isOnlyOne || !ports[0].mayServeClients(a.isStore()) {
 		numbers := lists.Map(ports, func(p *port) string { return strconv.Itoa(p.Numbers[0]) })
-		ports = slices.Insert(ports, 0, &port{Port: pattern.Port{Numbers: make([]int, len(c.nodes))}, candidates: numbers})
+		ports = slices.Insert(ports, 0, &port{Numbers: make([]int, len(c.nodes)), candidates: numbers})
 	}
 	for i, p := range ports {
 		switch {
@@ -145,7 +145,7 @@ func (m *mentions) add(node, number int) *port {
 	}
 	if at < 0 {
 		at = len(m.ports)
-		m.ports = append(m.ports, &port{Port: pattern.Port{Numbers: make([]int, m.nodes)}, sources: []string{m.source}})
+		m.ports = append(m.ports, &port{Numbers: make([]int, m.nodes), sources: []string{m.source}})
 	}
 	m.ports[at].Numbers[node] = number
 	return m.ports[at]

@@ -27,7 +27,7 @@ func useSlowFileSystem() {
 	if err := os.Mkdir("slow", 0o755); err != nil {
 		panic(err)
 	}
-	options := &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true, SyncRead: true}}
+	options := &fs.Options{DirectMountStrict: true, SyncRead: true}
 	if _, err := fs.Mount("slow", new(slowDirectory), options); err != nil {
 		panic(err)
 	}

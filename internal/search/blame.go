@@ -26,12 +26,11 @@ type scriptFailure struct {
 // inspectFailure returns what the run of a failure says about the rules.
 func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 	cause := o.Run.Cause()
-	f := scriptFailure{Failure: rules.Failure{
+	f := scriptFailure{
 		Rule:      failure.Rule,
 		Symptom:   failure.Kind,
 		Exit:      failure.Cause,
-		Mechanism: cause.Mechanism,
-	}}
+		Mechanism: cause.Mechanism}
 	at := trial.ViolationTime(o)
 	if cause.Checker == new(checkers.Invariants).Name() { // A trace shows the damage before any client can.
 		at = min(at, cause.At)

@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxTemplates bounds the templates that a search remembers, so no more than that are read from one log either. A
@@ -78,19 +77,17 @@ func (f *frequency) addCause(cause []string, count, nodes int) {
 func (c *eventCounter) add(o *trial.Outcome, seen observation, at time.Duration) {
 	elected := schedule.Trigger{State: schedule.Elected}
 	t := coverage.Test{
-		Results:   o.Judgement.Results,
-		States:    seen.states,
-		Elections: seen.events[elected],
-		Code:      o.Code,
-		ListedTest: reports.ListedTest{
-			Seed:       o.Plan.Seed,
-			Verdict:    o.Judgement.Verdict,
-			Title:      o.Title(),
-			Rule:       o.Rule(),
-			Calibrates: o.Role != trial.Drawn,
-			Nodes:      o.Plan.Nodes,
-			Report:     o.Report(),
-		},
+		Results:    o.Judgement.Results,
+		States:     seen.states,
+		Elections:  seen.events[elected],
+		Code:       o.Code,
+		Seed:       o.Plan.Seed,
+		Verdict:    o.Judgement.Verdict,
+		Title:      o.Title(),
+		Rule:       o.Rule(),
+		Calibrates: o.Role != trial.Drawn,
+		Nodes:      o.Plan.Nodes,
+		Report:     o.Report(),
 	}
 	if o.Decided() {
 		// The verdict of the run itself can be unknown because a step had no effect. A search does not need each step to

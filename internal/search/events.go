@@ -41,7 +41,7 @@ func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
 	}
 	for node, templates := range seen.templates {
 		for template := range templates {
-			test.Events = append(test.Events, contrast.Event{Event: timeline.Event{Kind: template, Node: node}})
+			test.Events = append(test.Events, contrast.Event{Kind: template, Node: node})
 		}
 	}
 	return test
@@ -130,7 +130,7 @@ func timedLines(run *reports.Run, node string, until time.Duration) (lines []con
 			at = now
 		}
 		if 0 <= at && at <= until {
-			lines = append(lines, contrast.Event{Event: timeline.Event{Node: node, At: at}, Line: line})
+			lines = append(lines, contrast.Event{Node: node, At: at, Line: line})
 		}
 	})
 	return lines

@@ -46,7 +46,7 @@ func TestUndecidedTestsWithAKnownFindingDoNotHideOneWithout(t *testing.T) {
 	for _, findings := range []int{1, 1, 0} {
 		o := subjecttest.Ran(t, "")
 		o.Judgement.Results = append(o.Judgement.Results, checkers.Result{Checker: "sessions", Verdict: checkers.Unknown})
-		o.Judgement.Known = []known.Count{{Entry: known.Entry{Kind: known.Outage}, Count: findings}}
+		o.Judgement.Known = []known.Count{{Kind: known.Outage, Count: findings}}
 		s.ledger.record(o)
 	}
 	var got []string

@@ -39,9 +39,9 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 	s.subject.OnlyRules = rules.All
 	// "blocked" has the symptom of "simple", but in more circumstances. "outside" has failed outside of its situation.
 	for _, f := range []scriptFailure{
-		{Failure: rules.Failure{Rule: "blocked", InSituation: true, Symptom: "lost", Circumstances: []string{"kill"}}},
-		{Failure: rules.Failure{Rule: "outside", Symptom: "exit"}, reach: rules.Reach{Why: "no snapshot"}},
-		{Failure: rules.Failure{Rule: "simple", InSituation: true, Symptom: "lost"}},
+		{Rule: "blocked", InSituation: true, Symptom: "lost", Circumstances: []string{"kill"}},
+		{Rule: "outside", Symptom: "exit", reach: rules.Reach{Why: "no snapshot"}},
+		{Rule: "simple", InSituation: true, Symptom: "lost"},
 	} {
 		s.ledger.scriptFailures = append(s.ledger.scriptFailures, f)
 		failure := reports.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"}

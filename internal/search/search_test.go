@@ -386,7 +386,7 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 	causes := [][]string{{"kill"}}
 	want := []explore.Event{
 		{Trigger: rare, Count: 1, Causes: causes},
-		{Trigger: schedule.Trigger{Log: "sent.+heartbeat"}, Count: 50, Causes: causes},
+		{Log: "sent.+heartbeat", Count: 50, Causes: causes},
 	}
 	if got := c.events(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the events are %+v, want %+v", got, want)

@@ -368,15 +368,16 @@ func stampOf(sources []*rewrite.Program, toolchain string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	stamp := fmt.Sprintln(toolchain, info.Size(), info.ModTime().UnixNano())
+	var stamp strings.Builder
+	stamp.WriteString(fmt.Sprintln(toolchain, info.Size(), info.ModTime().UnixNano()))
 	for _, source := range sources {
 		digest, err := source.Digest()
 		if err != nil {
 			return "", err
 		}
-		stamp += digest + "\n"
+		stamp.WriteString(digest + "\n")
 	}
-	return stamp, nil
+	return stamp.String(), nil
 }
 
 // writeWorkspace makes the copies in a directory a module, which finds Capsize's source beside it. Its go line is that

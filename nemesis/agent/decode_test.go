@@ -127,8 +127,8 @@ func outline(w *strings.Builder, of reflect.Type, seen map[reflect.Type]bool) {
 	case of.Kind() == reflect.Struct && !seen[of]:
 		seen[of] = true
 		fmt.Fprintf(w, "%s\n", of)
-		for i := range of.NumField() {
-			field := of.Field(i)
+		for field := range of.Fields() {
+			field := field
 			fmt.Fprintf(w, "%s %s %s\n", field.Name, field.Type, field.Tag)
 			outline(w, field.Type, seen)
 		}

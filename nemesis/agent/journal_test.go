@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -128,8 +129,8 @@ func FuzzReadJournal(f *testing.F) {
 		// What stands can be noted again, and is read the same, in the same order.
 		var again bytes.Buffer
 		j := newJournal(&again)
-		for i := len(undos) - 1; i >= 0; i-- {
-			if err := j.begin(fmt.Sprint(i), undos[i]); err != nil {
+		for i, undo := range slices.Backward(undos) {
+			if err := j.begin(fmt.Sprint(i), undo); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -26,17 +27,18 @@ const Hit = "hit"
 
 // String describes the faults that are demanded.
 func (d Demand) String() string {
-	what := cmp.Or(d.Fault, "any fault")
+	var what strings.Builder
+	what.WriteString(cmp.Or(d.Fault, "any fault"))
 	for _, name := range slices.Sorted(maps.Keys(d.Params)) {
-		what += " " + name + "=" + d.Params[name]
+		what.WriteString(" " + name + "=" + d.Params[name])
 	}
 	switch d.Leader {
 	case Hit:
-		what += " of the leader"
+		what.WriteString(" of the leader")
 	case InMinority, InMajority:
-		what += " with the leader in a " + d.Leader
+		what.WriteString(" with the leader in a " + d.Leader)
 	}
-	return what
+	return what.String()
 }
 
 func (d Demand) validate() *Error {

@@ -12,7 +12,7 @@ import (
 func leading(term uint64, groups ...string) histories.Status {
 	var all []histories.GroupStatus
 	for _, group := range groups {
-		all = append(all, histories.GroupStatus{Group: group, Status: histories.Status{Up: true, Role: "leader", Term: term}})
+		all = append(all, histories.GroupStatus{Group: group, Up: true, Role: "leader", Term: term})
 	}
 	return histories.Status{Up: true, Groups: &all}
 }

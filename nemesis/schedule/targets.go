@@ -158,7 +158,7 @@ func validateTarget(target string, nodes []string) *Error {
 		return nil
 	}
 	seen := make(map[string]bool)
-	for _, name := range strings.Split(target, ",") {
+	for name := range strings.SplitSeq(target, ",") {
 		if !slices.Contains(nodes, name) || seen[name] {
 			return &Error{
 				Key: "target", Value: target, Allowed: oneOf(Roles) + ", or names of " + strings.Join(nodes, ", ") +

@@ -66,7 +66,7 @@ func parse(args []string, out io.Writer) (bridge.Options, []string, error) {
 	if err := flags.Parse(args); err != nil {
 		return o, nil, err
 	}
-	for _, entry := range strings.Split(*nodes, ",") {
+	for entry := range strings.SplitSeq(*nodes, ",") {
 		node, address, other := strings.Cut(entry, "=")
 		o.Nodes = append(o.Nodes, node)
 		if other {

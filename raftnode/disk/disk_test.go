@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"reflect"
 	"slices"
@@ -327,9 +328,7 @@ func script(fs files.FS) (synced, appended promised) {
 
 func clone(m map[uint64]uint64) map[uint64]uint64 {
 	c := make(map[uint64]uint64, len(m))
-	for k, v := range m {
-		c[k] = v
-	}
+	maps.Copy(c, m)
 	return c
 }
 

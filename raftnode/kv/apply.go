@@ -28,7 +28,7 @@ func (s *Store) checkFence(c *Command) Result {
 	case CompareAndSwap:
 		return s.compareAndSwap(c)
 	case DeleteRange:
-		return Result{Found: Found{Deleted: s.deleteRange(c.Key, c.End)}}
+		return Result{Deleted: s.deleteRange(c.Key, c.End)}
 	case Txn:
 		return s.transact(c)
 	case Acquire, Steal:

@@ -287,7 +287,7 @@ func FuzzDecodeResult(f *testing.F) {
 	for _, r := range []Result{
 		{},
 		{Status: Held, Revision: 7, Lock: Lock{"o", 5}},
-		{Revision: math.MaxUint64, Found: Found{Entry: entry, Present: true}},
+		{Revision: math.MaxUint64, Entry: entry, Present: true},
 		{Revision: 9, Succeeded: true, Answers: []Found{{}, {Deleted: 1}, {Entries: []Entry{entry, entry}, More: true}}},
 	} {
 		f.Add(string(r.append(nil)))

@@ -67,12 +67,10 @@ func New() *Store { return newStore(MaxSessions, MaxSessionsBytes) }
 
 func newStore(maxSessions, maxSessionsBytes int) *Store {
 	return &Store{
-		state: state{
-			keys:     new(btree.Map[string, record]),
-			locks:    new(btree.Map[string, Lock]),
-			sessions: new(btree.Map[string, *session]),
-			recent:   new(btree.Map[uint64, *session]),
-		},
+		keys:             new(btree.Map[string, record]),
+		locks:            new(btree.Map[string, Lock]),
+		sessions:         new(btree.Map[string, *session]),
+		recent:           new(btree.Map[uint64, *session]),
 		maxSessions:      maxSessions,
 		maxSessionsBytes: maxSessionsBytes,
 	}

@@ -103,7 +103,7 @@ func (m *model) step(c Command) Result {
 	case CompareAndSwap:
 		if !m.holds(Compare{c.Key, c.Expected}) {
 			entry, present := m.keys[c.Key]
-			return Result{Status: Mismatch, Found: Found{Entry: entry, Present: present}}
+			return Result{Status: Mismatch, Entry: entry, Present: present}
 		}
 		m.write(c.Key, c.Value)
 		return Result{}
@@ -113,7 +113,7 @@ func (m *model) step(c Command) Result {
 			delete(m.keys, name)
 			m.wrote = true
 		}
-		return Result{Found: Found{Deleted: uint64(len(names))}}
+		return Result{Deleted: uint64(len(names))}
 	case Txn:
 		result, actions := Result{Succeeded: true}, c.Then
 		for _, compare := range c.Compares {

@@ -43,10 +43,9 @@ func newLab(t testing.TB, size int, change ...func(*nodeConfig)) *lab {
 }
 
 func labConfig(id uint64, voters []uint64, change ...func(*nodeConfig)) nodeConfig {
-	c := nodeConfig{Voters: voters, Config: Config{
+	c := nodeConfig{Voters: voters,
 		ID: id, ElectionTick: 10, HeartbeatTick: 1,
-		MaxSizePerMsg: NoLimit, MaxInflightMsgs: 256, Seed: 1,
-	}}
+		MaxSizePerMsg: NoLimit, MaxInflightMsgs: 256, Seed: 1}
 	for _, f := range change {
 		f(&c)
 	}

@@ -67,12 +67,11 @@ func newWorld(seed uint64, size int, s sabotage) *world {
 	}
 	pick := func(choices ...uint64) uint64 { return choices[w.random.IntN(len(choices))] }
 	w.loss, w.pace = w.random.IntN(15), 1+w.random.IntN(3)
-	w.config = nodeConfig{Config: Config{
+	w.config = nodeConfig{
 		ElectionTick: 4 + w.random.IntN(8), HeartbeatTick: 1 + w.random.IntN(2),
 		MaxSizePerMsg: pick(0, 80, 1<<20), MaxInflightMsgs: int(pick(1, 2, 8)),
 		MaxUncommittedEntriesSize: pick(0, 40), MaxCommittedSizePerReady: pick(0, 1, 100),
-		PreVote: w.random.IntN(2) == 0, CheckQuorum: w.random.IntN(2) == 0,
-	}}
+		PreVote: w.random.IntN(2) == 0, CheckQuorum: w.random.IntN(2) == 0}
 	w.kinds = []int{aroundOne, halves, oneWay, hereAndThere, aroundTheLeader, none, none}
 	if s.world != nil {
 		s.world(w)

@@ -248,7 +248,7 @@ const (
 // Led returns an event of the trace after the events of its node that led to it: those of the same election or the same
 // entry, and the latest change of leadership. If the trace does not have the event, Led returns it alone.
 func (f *File) Led(e invariants.Event) []Step {
-	known := Step{Line: Line{At: time.Unix(0, e.Time).Sub(f.clock.Began), Timed: true}, Event: e, Text: Describe(e)}
+	known := Step{At: time.Unix(0, e.Time).Sub(f.clock.Began), Timed: true, Event: e, Text: Describe(e)}
 	steps := f.stepsUntil(known.At, e.Group)
 	at := slices.IndexFunc(steps, func(s Step) bool { return Same(s.Event, e) })
 	if at < 0 {

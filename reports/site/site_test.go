@@ -185,13 +185,13 @@ func hostilePages(text string) map[string]func(io.Writer) error {
 	return map[string]func(io.Writer) error{
 		"list":     (&List{Runs: []Run{one, two}, Nights: directory, Comparisons: directory, Power: directory, Query: Query{Page: 1, Sort: "name"}}).Write,
 		"searched": (&List{Runs: []Run{one, two}, Query: Query{Page: 1, Search: text, Name: text}}).Write,
-		"run":      (&RunPage{Run: Run{Digest: two.Digest, Path: two.Path, Judge: text}, Command: text, Files: []File{{Path: text}}, Same: []Run{two, one}, Main: text}).Write,
+		"run":      (&RunPage{Digest: two.Digest, Path: two.Path, Judge: text, Command: text, Files: []File{{Path: text}}, Same: []Run{two, one}, Main: text}).Write,
 		"pair":     (&Pair{Runs: [2]Run{one, two}, Plans: [2][]reports.Field{field, {{Key: text, Value: "other"}}}, Scheduled: true}).Write,
 		"trends":   (&Trends{Runs: []Run{two, one}}).Write,
 		"progress": (&Progress{Run: one, State: state, Trouble: text}).Write,
 		"ended":    (&Progress{Run: two, State: state}).Write,
 		"lines":    (&Lines{Directory: text, File: text, Lines: []Line{{Number: 1, Text: text}}, Wanted: 1}).Write,
-		"trouble":  (&Trouble{Page: Page{Title: text}, What: text, Why: text}).Write,
+		"trouble":  (&Trouble{Title: text, What: text, Why: text}).Write,
 	}
 }
 

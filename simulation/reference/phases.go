@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
@@ -24,24 +23,20 @@ import (
 func (c *cluster) phases() probe.Config {
 	o := &c.options
 	config := probe.Config{
-		Plan: probe.Plan{
-			Nodes: o.Nodes, Clients: o.Clients, End: c.clientsEnd, Backoff: clientloop.DefaultBackoff,
-			Disturbed: true, // even without a schedule, the network loses and delays messages
-			OpTimeout: o.OpTimeout, RecoveryLimit: o.RecoveryLimit,
-			ReadyLimit: -c.now, ClientsWait: -c.now, GroupWriters: o.Groups.Count,
-			AnswerTimeout: max(o.OpTimeout, 2*maxSync), // a write must not fail because of a slow disk
-			ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, Promises: rundir.Promises{ServeWithin: o.RecoveryLimit},
-			MembersMayDiffer: true, ExtraClients: o.ExtraClients,
-		},
-		System: probe.System{
-			Adapter:  simulated.Adapter(func(node string) systems.KV { return newProbeClient(c, node) }),
-			Can:      systems.Capabilities{State: c.stateOfNode, Limits: systems.Limits(refclient.Limits())},
-			Workload: o.Workload, Generator: o.Generator,
-			Client: func(home string, pinned bool) clientloop.Client { return newClient(c.running, home, pinned) },
-		},
-		Hooks: probe.Hooks{AfterFinalReads: func(time.Duration, bool) {
+		Nodes: o.Nodes, Clients: o.Clients, End: c.clientsEnd, Backoff: clientloop.DefaultBackoff,
+		Disturbed: true, // even without a schedule, the network loses and delays messages
+		OpTimeout: o.OpTimeout, RecoveryLimit: o.RecoveryLimit,
+		ReadyLimit: -c.now, ClientsWait: -c.now, GroupWriters: o.Groups.Count,
+		AnswerTimeout: max(o.OpTimeout, 2*maxSync), // a write must not fail because of a slow disk
+		ProbeFaults:   o.ProbeFaults, ProbeSeed: o.Seed, ServeWithin: o.RecoveryLimit,
+		MembersMayDiffer: true, ExtraClients: o.ExtraClients,
+		Adapter:  simulated.Adapter(func(node string) systems.KV { return newProbeClient(c, node) }),
+		Can:      systems.Capabilities{State: c.stateOfNode, Limits: systems.Limits(refclient.Limits())},
+		Workload: o.Workload, Generator: o.Generator,
+		Client: func(home string, pinned bool) clientloop.Client { return newClient(c.running, home, pinned) },
+		AfterFinalReads: func(time.Duration, bool) {
 			c.runUntil(c.now+o.RecoveryLimit, c.appliedAlike) // the simulation sees that sooner than a poll
-		}},
+		},
 		Clock: timelineClock{c}, History: c.history, Observer: c.statuses,
 	}
 	config.Can.Limits.Sessions = cmp.Or(c.conditions.limits.Sessions, config.Can.Limits.Sessions)

@@ -186,7 +186,7 @@ func (s *Spec) sequences() map[string]*Call {
 		all["maintenance."+name] = &action.Call
 	}
 	if s.Stop != nil {
-		all["stop"] = &Call{Request: Request{Before: s.Stop.Before}, Command: s.Stop.Command, command: s.Stop.command}
+		all["stop"] = &Call{Before: s.Stop.Before, Command: s.Stop.Command, command: s.Stop.command}
 	}
 	maps.DeleteFunc(all, func(where string, _ *Call) bool { return strings.Contains(where, ".before[") })
 	return all

@@ -46,7 +46,7 @@ type watchView struct {
 // watchOf returns the data for the templates of a watch. The prefix ends with a slash, which a zero follows in ASCII.
 func watchOf(prefix string, after int64) watchView {
 	end := strings.TrimSuffix(prefix, "/") + "0"
-	return watchView{operation: operation{Key: prefix}, End: end, After: after, From: after + 1}
+	return watchView{Key: prefix, End: end, After: after, From: after + 1}
 }
 
 // parseWatchTemplate is [parseRequestTemplate] for a watch.

@@ -73,9 +73,8 @@ func (s *System) bucketStatus(ctx context.Context, c clusters.Cluster, node stri
 // statusOf omits the members if the server does not know the name of each.
 func (s *System) statusOf(c clusters.Cluster, name string, g group) histories.GroupStatus {
 	leader, _ := memberOf(c.Nodes(), s.nameOf(g.Leader))
-	status := histories.GroupStatus{Group: name, Status: histories.Status{
-		Up: true, Term: g.Term, Role: strings.ToLower(g.State), Commit: g.Commit, Applied: g.Applied, Leader: leader.Node,
-	}}
+	status := histories.GroupStatus{Group: name,
+		Up: true, Term: g.Term, Role: strings.ToLower(g.State), Commit: g.Commit, Applied: g.Applied, Leader: leader.Node}
 	for _, server := range s.serversOf(g) {
 		member, known := memberOf(c.Nodes(), server)
 		if !known {

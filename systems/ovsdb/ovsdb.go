@@ -169,7 +169,7 @@ func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {
 }
 
 func open(c clusters.Cluster, node string) *client {
-	return &client{connection: connection{address: c.Dial(clusters.Client, node, clientPort)}}
+	return &client{address: c.Dial(clusters.Client, node, clientPort)}
 }
 
 // Status asks a node whether it is the leader (ovsdb-server(5)). OVSDB does not report the term.

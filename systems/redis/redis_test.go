@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net"
 	"os/exec"
 	"path/filepath"
@@ -56,9 +57,7 @@ const (
 func answering(t *testing.T, answers map[string]string) *fake {
 	t.Helper()
 	f := &fake{answers: map[string]string{"SENTINEL": knowsMaster, "ROLE": isMaster}}
-	for command, answer := range answers {
-		f.answers[command] = answer
-	}
+	maps.Copy(f.answers, answers)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -204,7 +204,7 @@ const maxAccounts = 10_000 // of an imported bank that is described as numbers
 // known.
 func numbers(first []int64, floor bool) *linearizability.Sums {
 	return &linearizability.Sums{
-		Sums: search.Sums{First: first, Floor: floor},
+		First: first, Floor: floor,
 		Of: func(op *histories.Operation) (o search.SumOp, ok bool) {
 			if op.F == Read {
 				o.Before, _ = op.Output.Ints()

@@ -30,7 +30,7 @@ func imported(random *rand.Rand, length int, wrong bool) (events []histories.Eve
 			} else {
 				processes++
 			}
-			r = &call{Event: histories.Event{Process: process, F: Read}}
+			r = &call{Process: process, F: Read}
 			if from := random.Int64N(8); random.IntN(2) == 0 {
 				r.F, r.Value = Transfer, histories.Ints(from, (from+1+random.Int64N(7))%8, 1+random.Int64N(5))
 			}

@@ -31,7 +31,7 @@ func busy(random *rand.Rand, length int) (events []histories.Event) {
 			} else {
 				processes++
 			}
-			r = &call{Event: histories.Event{Process: process, F: Dequeue}}
+			r = &call{Process: process, F: Dequeue}
 			if random.IntN(2) == 0 {
 				next++
 				r.F, r.Value = Enqueue, histories.Int(next)

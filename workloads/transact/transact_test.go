@@ -2,6 +2,7 @@ package transact
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -28,9 +29,7 @@ func (m *memory) transact(micros []histories.Micro, read func(list []int64) hist
 		seen = m.past[len(m.past)-m.old]
 	}
 	next := make(map[string][]int64)
-	for key, list := range m.lists {
-		next[key] = list
-	}
+	maps.Copy(next, m.lists)
 	done, writes := slices.Clone(micros), 0
 	for i, d := range done {
 		if d.F == Read {

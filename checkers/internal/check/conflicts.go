@@ -24,8 +24,8 @@ func (v Violation) Finding() Finding { return Result{}.complete(v.finding()) }
 // finding leaves the class of a conflict between operations to its checker, which may only have waited too briefly for
 // replicas to converge. No delay makes a single operation wrong.
 func (v Violation) finding() Finding {
-	f := Finding{From: v.At, To: v.At, Text: v.Explanation, Symptom: v.symptom()}
-	f.MayHideOthers = true
+	f := Finding{From: v.At, To: v.At, Text: v.Explanation, Symptom: v.symptom(),
+		MayHideOthers: true}
 	if len(v.Core) == 1 {
 		f.Class = ClassSafety
 	}

@@ -38,7 +38,7 @@ func (end ProcessEnd) finding() Finding {
 	return Finding{
 		Class: ClassCrash, Nodes: []string{end.Node}, From: end.Time, To: end.Time, Kind: known.Crash, Text: end.Text,
 		Symptom: symptom.on(end.Node),
-		Details: Details{Stop: &Stop{Exit: end.Exit, KnownText: cmp.Or(ExitText(end.Exit), "\n"+end.Text)}},
+		Stop:    &Stop{Exit: end.Exit, KnownText: cmp.Or(ExitText(end.Exit), "\n"+end.Text)},
 	}
 }
 
@@ -87,9 +87,9 @@ func FindingOfLine(run *Run, line *LogLine, previous string) Finding {
 	kind, text := line.Finding()
 	f := Finding{
 		Class: ClassCrash, Nodes: []string{line.Node}, To: run.End(), Kind: kind, Text: line.summary(),
-	}
-	f.Stop = &Stop{Output: append([]string{previous}, Lines(line)...), Line: line, KnownText: text}
-	f.Symptom = Symptom{Name: words.Capitalized(line.Kind), RunKind: kind, Line: line}.on(line.Node)
+
+		Stop:    &Stop{Output: append([]string{previous}, Lines(line)...), Line: line, KnownText: text},
+		Symptom: Symptom{Name: words.Capitalized(line.Kind), RunKind: kind, Line: line}.on(line.Node)}
 	if !known.IsCrash(kind) { // No fault explains a data race.
 		f.Class = ClassSafety
 		f.Damage = noDamage

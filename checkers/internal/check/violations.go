@@ -45,7 +45,7 @@ func FindingsOf(run *Run, r Result) []Finding {
 		findings = r.findingsInEvidence(run)
 	}
 	if len(findings) == 0 {
-		findings = []Finding{{To: run.End(), Title: r.Title, Text: r.Summary, Details: Details{MayHideOthers: true}}}
+		findings = []Finding{{To: run.End(), Title: r.Title, Text: r.Summary, MayHideOthers: true}}
 	}
 	class := ClassSafety
 	if r.Timed {
@@ -107,10 +107,8 @@ func (e *LeadersEvidence) findings(run *Run) []Finding {
 		return Finding{
 			Class: ClassSafety, Nodes: nodes, Group: c.Group, To: c.polledAt(run), Text: DescribeConflict(c),
 			LookAt: part.lookAt, Layers: part.layers,
-			Symptom: Symptom{
-				Name: fmt.Sprintf("Two leaders in term %d", c.Term), Place: ": " + lists.And(nodes),
-				RunKind: invariants.ElectionSafety.Kind(), Certainty: "proven by the nodes' own reports", Leaders: &c,
-			},
+			Name: fmt.Sprintf("Two leaders in term %d", c.Term), Place: ": " + lists.And(nodes),
+			RunKind: invariants.ElectionSafety.Kind(), Certainty: "proven by the nodes' own reports", Leaders: &c,
 		}
 	})
 }
@@ -142,8 +140,8 @@ func (c LeaderConflict) polledAt(run *Run) time.Duration {
 
 func (e *AgreementEvidence) findings(run *Run) []Finding {
 	return lists.Map(e.Differences, func(d Difference) Finding {
-		f := Finding{Class: ClassSafety, To: run.End(), Text: d.String()}
-		f.Symptom = Symptom{Name: "Diverged state", RunKind: "diverged-state", Difference: &d}.on(d.Node)
+		f := Finding{Class: ClassSafety, To: run.End(), Text: d.String(),
+			Symptom: Symptom{Name: "Diverged state", RunKind: "diverged-state", Difference: &d}.on(d.Node)}
 		if len(e.States) > 0 {
 			f.Seen = e.States[0].Time
 		}
@@ -182,11 +180,9 @@ func (e *ServingEvidence) findings(run *Run) []Finding {
 		step := fmt.Sprintf("No %s succeeds at %s from %s to %s", missing, lists.And(s.Quorum), Clock(s.From), Clock(s.To))
 		return Finding{
 			Class: ClassLiveness, Nodes: s.Quorum, From: s.From, To: min(s.To, s.From+e.Bound),
-			Text: JudgeServing(&alone, len(run.Nodes)).Summary, Details: Details{Demand: demands.DuringFaults},
-			Symptom: Symptom{
-				Name: "No service from a quorum", Place: " (" + strings.Join(s.Quorum, " ") + ")", RunKind: "no-service",
-				Seen: s.To, LastStep: step, Stall: stall,
-			},
+			Text: JudgeServing(&alone, len(run.Nodes)).Summary, Demand: demands.DuringFaults,
+			Name: "No service from a quorum", Place: " (" + strings.Join(s.Quorum, " ") + ")", RunKind: "no-service",
+			Seen: s.To, LastStep: step, Stall: stall,
 		}
 	})
 }
@@ -239,7 +235,7 @@ func (e *InvariantsEvidence) findings(run *Run) []Finding {
 			Class: ClassSafety, Group: v.Group, To: run.End(), LookAt: part.lookAt, Layers: part.layers,
 			Symptom: e.symptom(v, wall),
 			Text:    fmt.Sprintf("%s, %s: %s", v.Invariant, v.Name, v.Explanation),
-			Details: Details{Damage: damageScopes[v.Invariant], MayHideOthers: e.Report.More+len(e.Report.Undecided) > 0},
+			Damage:  damageScopes[v.Invariant], MayHideOthers: e.Report.More+len(e.Report.Undecided) > 0,
 		}
 		switch {
 		case len(v.Events) > 0:

@@ -136,7 +136,7 @@ func (o *Outage) Reports(at float64, node, group, role string, term uint64, memb
 	o.At(at, histories.Event{
 		Process: histories.Observer, Type: histories.Info, F: "status", Node: node,
 		Status: &histories.Status{Up: true, Groups: &[]histories.GroupStatus{
-			{Group: group, Status: histories.Status{Up: true, Role: role, Term: term}, Members: members},
+			{Group: group, Up: true, Role: role, Term: term, Members: members},
 		}},
 	})
 }

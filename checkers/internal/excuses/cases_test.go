@@ -35,7 +35,7 @@ func delayedDisk(kind, delay string) []histories.Event {
 // occurring returns the setup of a case for a known bug that occurs until a second, or with 0 until the end.
 func occurring(kind string, to float64) func(*check.Run) {
 	return func(r *check.Run) {
-		r.Occurrences = []known.Occurrence{{Entry: known.Entry{Kind: kind}, From: checktest.Second(10), To: checktest.Second(to)}}
+		r.Occurrences = []known.Occurrence{{Kind: kind, From: checktest.Second(10), To: checktest.Second(to)}}
 	}
 }
 

@@ -57,7 +57,7 @@ func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 		for class, want := range map[check.Class]string{check.ClassSafety: c.OfSafety, check.ClassLiveness: c.OfLiveness, check.ClassCrash: c.OfCrash} {
 			got := lists.Join([]string{"n1", "n2"}, " ", func(node string) string {
 				return lists.Join([]float64{5, 15, 25}, "", func(at float64) string {
-					f := check.Finding{Class: class, Nodes: []string{node}, From: checktest.Second(at), To: checktest.Second(at), Kind: "any", Assumes: c.Assumes, Details: check.Details{Stop: &c.Crash, Demand: c.Demand}}
+					f := check.Finding{Class: class, Nodes: []string{node}, From: checktest.Second(at), To: checktest.Second(at), Kind: "any", Assumes: c.Assumes, Stop: &c.Crash, Demand: c.Demand}
 					result := ApplyExcuses(run, check.Result{Verdict: check.Invalid}.WithFindings(f))
 					switch f = result.Findings()[0]; {
 					case result.EffectiveVerdict() != check.VerdictOf(f):

@@ -15,7 +15,7 @@ func judgeCase(c ExcusingCase, class check.Class, earlier ...check.Finding) chec
 	if c.Setup != nil {
 		c.Setup(run)
 	}
-	during := check.Finding{Class: class, Nodes: []string{"n1"}, From: checktest.Second(15), To: checktest.Second(15), Kind: "any", Details: check.Details{Stop: &c.Crash}, Assumes: c.Assumes}
+	during := check.Finding{Class: class, Nodes: []string{"n1"}, From: checktest.Second(15), To: checktest.Second(15), Kind: "any", Stop: &c.Crash, Assumes: c.Assumes}
 	return ApplyExcuses(run, check.Result{Verdict: check.Invalid}.WithFindings(append(earlier, during)...))
 }
 

@@ -98,7 +98,7 @@ func TestANodeWithChecksumsMayRefuseButMustNotBeWrong(t *testing.T) {
 		"damage like a torn write": {wrong, true, false, check.Unknown},
 	} {
 		run := &check.Run{Checksums: c.checksums, Breaches: []check.BrokenAssumption{{Node: "n1", Corrupts: true, Detectable: c.detectable}}}
-		if got := Overall(JudgeAll(t.Context(), run, []check.Checker{checktest.Found{Result: check.Result{Verdict: check.Invalid, Evidence: c.evidence}}})); got != c.want {
+		if got := Overall(JudgeAll(t.Context(), run, []check.Checker{checktest.Found{Verdict: check.Invalid, Evidence: c.evidence}})); got != c.want {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

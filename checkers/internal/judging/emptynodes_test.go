@@ -52,7 +52,7 @@ func TestThePromiseToTakeBackAnEmptyNodeEndsOnlySomeExcuses(t *testing.T) {
 			Nodes: []string{"n1", "n2", "n3"}, History: l.Events,
 			Breaches: []check.BrokenAssumption{{Node: "n3", At: 10 * time.Second, Faults: "amnesia"}},
 		}
-		results := JudgeAll(t.Context(), run, []check.Checker{checktest.Found{Result: check.Result{Verdict: check.Invalid, Evidence: c.evidence}}})
+		results := JudgeAll(t.Context(), run, []check.Checker{checktest.Found{Verdict: check.Invalid, Evidence: c.evidence}})
 		if got := Overall(results); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}

@@ -34,7 +34,7 @@ type problem struct {
 
 func newProblem(history *History, options Options) *problem {
 	p := &problem{
-		graph: graph{options: options}, History: history, width: 1,
+		options: options, History: history, width: 1,
 		guesses: make(map[int64]*edge), dependents: make(map[*edge][]*edge),
 	}
 	if options.MaxSteps > 0 {

@@ -17,7 +17,7 @@ func TestAFindingIsCompleteWhenItIsJudgedAndWhenItIsReadAgain(t *testing.T) {
 	lowTerm := invariants.Violation{Invariant: invariants.TermMonotone, Node: "n3", At: checktest.Second(4)}
 	own := check.Finding{Class: check.ClassSafety, Nodes: []string{"n1"}, To: checktest.Second(2), Title: "Full queue", LookAt: "the queue"}
 	with := func(e check.Evidence) check.Checker {
-		return checktest.Found{Result: check.Result{Verdict: check.Invalid, Evidence: e}}
+		return checktest.Found{Verdict: check.Invalid, Evidence: e}
 	}
 	name := checktest.Found{}.Name()
 	for want, checker := range map[string]check.Checker{

@@ -68,7 +68,7 @@ func TestNeitherLoadNorAFlippedBitExcusesAWrongAnswer(t *testing.T) {
 			t.Errorf("%s: %+v", key, last)
 		}
 	}
-	own := checktest.Found{Result: check.Result{Verdict: check.Invalid, Evidence: &check.Table{}}}
+	own := checktest.Found{Verdict: check.Invalid, Evidence: &check.Table{}}
 	if got := judging.Overall(judging.JudgeAll(t.Context(), checktest.RunWith(flip), []check.Checker{own})); got != check.Invalid {
 		t.Errorf("a checker without typed findings: %s", got)
 	}

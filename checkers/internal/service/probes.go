@@ -126,7 +126,7 @@ func probeFinding(run *check.Run, e *histories.Event) check.Finding {
 		Nodes:     lists.Filter(strings.Fields(e.Node), isNode),
 		Text:      text,
 		Signature: slices.MaxFunc(strings.Split(kind.Unmet, "NODE"), func(a, b string) int { return len(a) - len(b) }),
-		Details:   check.Details{Demand: kind.Excuses, MayHideOthers: true},
+		Demand:    kind.Excuses, MayHideOthers: true,
 	}
 }
 

@@ -146,7 +146,7 @@ func (f *syncFindings) result(started time.Time) check.Result {
 	return result.WithFindings(check.Finding{
 		Class: check.ClassSafety, Nodes: []string{u.node}, Group: u.group, Title: title, Text: summary,
 		From: time.Unix(0, u.at).Sub(started), To: time.Unix(0, u.reported).Sub(started),
-		Details: check.Details{MayHideOthers: true},
+		MayHideOthers: true,
 	})
 }
 

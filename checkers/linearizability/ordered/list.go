@@ -38,7 +38,7 @@ type list struct {
 
 // newList creates the groups. It returns a verdict if the values alone decide the history.
 func newList(ops []Op) (*list, *Verdict) {
-	l := &list{grown: grown{ops: ops}, longest: -1}
+	l := &list{ops: ops, longest: -1}
 	l.grown.witness = l.witness
 	if element, twice := l.indexAdds(); twice {
 		v := undecided(fmt.Sprintf("%d was appended twice", element))

@@ -230,7 +230,7 @@ func sets() object[Op] {
 		},
 		step: func(state string, op Op) (string, bool) {
 			var in []int64
-			for _, word := range strings.Fields(strings.Trim(state, "[]")) {
+			for word := range strings.FieldsSeq(strings.Trim(state, "[]")) {
 				n, _ := strconv.ParseInt(word, 10, 64)
 				in = append(in, n)
 			}

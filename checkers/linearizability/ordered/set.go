@@ -39,7 +39,7 @@ type set struct {
 }
 
 func newSet(ops []Op) (*set, *Verdict) {
-	s := &set{grown: grown{ops: ops, again: make(map[int][]int)}, level: make(map[int64]int), group: make(map[int64]int)}
+	s := &set{ops: ops, again: make(map[int][]int), level: make(map[int64]int), group: make(map[int64]int)}
 	s.witness = func(element int64) int { return s.reads[s.level[element]] }
 	s.indexAdds()
 	for i := range ops {

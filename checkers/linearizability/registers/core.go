@@ -194,7 +194,7 @@ func (h *history) minimize(core []int32, reason Reason) ([]int32, violation) {
 		return part
 	}
 	needed := make(map[int32]bool)
-	for trials := 0; trials < maxTrials; trials++ {
+	for range maxTrials {
 		i := unneeded(kept, func(i int) bool { return !needed[core[i]] })
 		if i < 0 {
 			break

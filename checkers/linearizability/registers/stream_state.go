@@ -1,5 +1,7 @@
 package registers
 
+import "slices"
+
 import "math"
 
 // A Stream has the state that [Check] would compute from the history so far, with the operations in flight as
@@ -136,8 +138,8 @@ func (s *Stream) activate(k int32, call int64) bool {
 		}
 		j = e
 	}
-	for i := len(s.path) - 1; i >= 0; i-- {
-		j := s.path[i]
+	for _, j := range slices.Backward(s.path) {
+
 		s.values.at(j).onPath = false
 		if root == none {
 			s.begin(j, s.values.at(j))

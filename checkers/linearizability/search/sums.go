@@ -129,9 +129,9 @@ func (s *sums) fall() (last int, fell bool) {
 // lastResults returns the operations with the results of only the last ones that the search reached.
 func (s *sums) lastResults(count int) []SumOp {
 	part := slices.Clone(s.ops)
-	for at := len(s.events) - 1; at >= 0; at-- {
-		i := s.events[at] / 2
-		if s.events[at]&1 == 0 || part[i].Before == nil {
+	for at, v := range slices.Backward(s.events) {
+		i := v / 2
+		if v&1 == 0 || part[i].Before == nil {
 			continue
 		}
 		if count > 0 && at <= s.farthest {

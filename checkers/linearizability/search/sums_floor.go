@@ -12,8 +12,8 @@ func (s *sums) canOrderWithoutOverdraft() bool {
 	}
 	var gap []int
 	numbers := slices.Clone(s.numbers)
-	for at := len(s.trail) - 1; at >= 0; at-- {
-		if i := s.trail[at].operation; s.trail[at].places {
+	for _, v := range slices.Backward(s.trail) {
+		if i := v.operation; v.places {
 			if s.ops[i].Before != nil {
 				break
 			}

@@ -39,11 +39,11 @@ func etcd(ctx context.Context, b *bench) error {
 		return err
 	}
 	var sum compare
-	slower := ""
+	var slower strings.Builder
 	for _, c := range a.Compared {
 		sum.Search, sum.Register, sum.Porcupine = sum.Search+c.Search, sum.Register+c.Register, sum.Porcupine+c.Porcupine
 		if c.Search > c.Porcupine {
-			slower += fmt.Sprintf("; %s: %s, Porcupine %s", c.Name, c.Search, c.Porcupine)
+			slower.WriteString(fmt.Sprintf("; %s: %s, Porcupine %s", c.Name, c.Search, c.Porcupine))
 		}
 	}
 	closest := slices.MinFunc(a.Compared, func(x, y compare) int { return cmp.Compare(x.times(), y.times()) })
@@ -53,10 +53,10 @@ func etcd(ctx context.Context, b *bench) error {
 		porcupine: took(sum.Porcupine),
 		ratio: fmt.Sprintf("%.0f in total, %.2f at least (%s)", sum.Porcupine.Seconds()/sum.Search.Seconds(),
 			closest.times(), closest.Name),
-		target: "never slower", met: all && slower == "",
+		target: "never slower", met: all && slower.String() == "",
 	})
-	if slower != "" {
-		fmt.Println("   slower:", strings.TrimPrefix(slower, "; "))
+	if slower.String() != "" {
+		fmt.Println("   slower:", strings.TrimPrefix(slower.String(), "; "))
 	}
 	times := sum.Porcupine.Seconds() / sum.Register.Seconds()
 	b.add(row{

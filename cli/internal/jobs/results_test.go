@@ -14,7 +14,7 @@ func ended(t *testing.T, output any) worker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return worker{part: &part{result: result{Output: data, Mirror: "/capsize/mirror"}, dir: t.TempDir()}}
+	return worker{part: &part{Output: data, Mirror: "/capsize/mirror", dir: t.TempDir()}}
 }
 
 func resultsOf(t *testing.T, workers ...worker) *Results {

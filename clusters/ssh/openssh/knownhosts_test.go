@@ -49,7 +49,7 @@ func TestHostKeysAreVerifiedAsOpenSSHDoes(t *testing.T) {
 		if err := os.WriteFile("known", []byte(keys.Replace(c.file)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		known, err := ReadKnownHost(Settings{Destination: Destination{Host: "db.example", Port: 23}, KnownHostsFiles: []string{"missing", "known"}})
+		known, err := ReadKnownHost(Settings{Host: "db.example", Port: 23, KnownHostsFiles: []string{"missing", "known"}})
 		if err != nil {
 			t.Fatal(err)
 		}

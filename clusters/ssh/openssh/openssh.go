@@ -85,7 +85,7 @@ func Resolve(ctx context.Context, file string, d Destination, defaultUser string
 func defaults(d Destination, user string) Settings {
 	dir := filepath.Join(home(), ".ssh")
 	return Settings{
-		Destination:     Destination{User: cmp.Or(d.User, user), Host: d.Host, Port: cmp.Or(d.Port, 22)},
+		User: cmp.Or(d.User, user), Host: d.Host, Port: cmp.Or(d.Port, 22),
 		KnownHostsFiles: []string{dir + "/known_hosts", "/etc/ssh/ssh_known_hosts"},
 		IdentityFiles:   []string{dir + "/id_rsa", dir + "/id_ecdsa", dir + "/id_ed25519"},
 		Agent:           os.Getenv("SSH_AUTH_SOCK"),
@@ -138,7 +138,7 @@ func parseSettings(output, alias string) (Settings, error) {
 		return Settings{}, fmt.Errorf("ssh -G %s printed no host name, user and port: is ssh OpenSSH's client?", alias)
 	}
 	s := Settings{
-		Destination:  Destination{User: one("user"), Host: one("hostname"), Port: uint(port)},
+		User: one("user"), Host: one("hostname"), Port: uint(port),
 		HostKeyAlias: one("hostkeyalias"), IdentitiesOnly: one("identitiesonly") == "yes",
 	}
 	tokens := s.tokens(alias)

@@ -116,7 +116,7 @@ func (c Call) send(path string, message []byte) (rawAnswer, error) {
 	// Only the transport gets the context. The library would pass its deadline to the server, and a timeout would then
 	// sometimes arrive as an answer.
 	err := client.CallUnary(context.Background(), connect.Spec{Procedure: path}, request, response)
-	got := rawAnswer{Answer: Answer{Status: answers.GRPCOK, Metadata: link.metadata}}
+	got := rawAnswer{Status: answers.GRPCOK, Metadata: link.metadata}
 	failure, _ := errors.AsType[*connect.Error](err)
 	switch {
 	case link.err != nil:

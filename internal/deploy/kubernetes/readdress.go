@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,13 +23,14 @@ func (c *Cluster) HostName(node string) string { return node }
 // writeHosts gives all pods the present addresses. The lines have a fixed length, so that a reader of a file that is
 // being overwritten finds the other nodes unchanged.
 func (c *Cluster) writeHosts(ctx context.Context) error {
-	text := "127.0.0.1 localhost\n::1 localhost\n"
+	var text strings.Builder
+	text.WriteString("127.0.0.1 localhost\n::1 localhost\n")
 	for _, node := range c.Nodes() {
-		text += fmt.Sprintf("%-39s %s\n", c.pod(node).address, node)
+		text.WriteString(fmt.Sprintf("%-39s %s\n", c.pod(node).address, node))
 	}
 	var group errgroup.Group
 	for _, node := range c.Nodes() {
-		group.Go(func() error { return c.runAgent(ctx, node, io.Discard, "overwrite", "/etc/hosts", text) })
+		group.Go(func() error { return c.runAgent(ctx, node, io.Discard, "overwrite", "/etc/hosts", text.String()) })
 	}
 	if err := group.Wait(); err != nil {
 		return fmt.Errorf("write /etc/hosts: %w", err)

@@ -24,7 +24,7 @@ func explained(r *Record, f Failure, starts func(Setup) bool) (limits Limits, tr
 
 func TestAPreparationIsBlamedOnlyIfTheClusterStartsWithoutItAndFailsWithIt(t *testing.T) {
 	plain := Failure{MayCreateData: true}
-	prepared := Failure{Setup: Setup{Abilities: Abilities()}, MayCreateData: true}
+	prepared := Failure{Abilities: Abilities(), MayCreateData: true}
 	createsData := func(s Setup) bool { return s.CreatesData }
 	always := func(Setup) bool { return true }
 	for name, c := range map[string]struct {
@@ -55,7 +55,7 @@ func TestAPreparationIsBlamedOnlyIfTheClusterStartsWithoutItAndFailsWithIt(t *te
 
 func TestWhatHasStartedOnceIsNoLongerSuspected(t *testing.T) {
 	var r Record
-	failure := Failure{Setup: Setup{Abilities: Abilities()}, MayCreateData: true}
+	failure := Failure{Abilities: Abilities(), MayCreateData: true}
 	r.Started(failure.Setup)
 	limits, tried := explained(&r, failure, func(s Setup) bool { return s.CreatesData })
 	if tried > 0 || limits.Exceeds(Limits{}) {

@@ -29,7 +29,7 @@ reads-answered write-absent write-needing write-restarted write-changed transfer
 change-ends leader-stays limit-serves limit-kept quorum-served answer-current crash-survived`
 
 func TestEveryDemandOfAReleaseIsStillKnown(t *testing.T) {
-	for _, key := range strings.Fields(releasedKeys) {
+	for key := range strings.FieldsSeq(releasedKeys) {
 		if _, isKnown := ByKey(key); !isKnown {
 			t.Errorf("a stored run with the demand %q would be unknown", key)
 		}

@@ -76,14 +76,15 @@ func (e entry) String() string {
 
 // String lists the entries.
 func (s *store) String() string {
-	text := fmt.Sprintf("revision %d", s.revision)
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf("revision %d", s.revision))
 	if s.compacted != notCompacted {
-		text += fmt.Sprintf(", compacted at %d", s.compacted)
+		text.WriteString(fmt.Sprintf(", compacted at %d", s.compacted))
 	}
 	for _, e := range s.entries {
-		text += fmt.Sprintf(", %s = %s since %d", e.key, histories.Int(e.value), e.revision)
+		text.WriteString(fmt.Sprintf(", %s = %s since %d", e.key, histories.Int(e.value), e.revision))
 	}
-	return text
+	return text.String()
 }
 
 // etcd has what the responses of a history say about its revisions. An indeterminate change can have made only a

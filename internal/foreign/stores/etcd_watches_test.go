@@ -26,7 +26,7 @@ var watchedRequests = line(0, 1, 2, txn("", put("k1", "v2", 0), ""), `{"Revision
 // watchJSON returns a watch. Each word is a response: "k@2" for a put, "-k@2" for a deletion, and "@2" for progress.
 func watchJSON(request, words string) string {
 	var responses []string
-	for _, word := range strings.Fields(words) {
+	for word := range strings.FieldsSeq(words) {
 		key, revision, _ := strings.Cut(word, "@")
 		kind := "put"
 		if strings.HasPrefix(key, "-") {

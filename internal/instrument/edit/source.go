@@ -92,19 +92,19 @@ func (d *declaration) code() string {
 // text returns the file with only some of its declarations, or "" if it has none of them. Its lines keep their numbers.
 func (s *source) text(needed []*declaration) string {
 	lines := slices.Clone(s.lines)
-	var kept string
+	var kept strings.Builder
 	for _, d := range s.declarations {
 		if slices.Contains(needed, d) {
-			kept += d.code() + "\n"
+			kept.WriteString(d.code() + "\n")
 		} else {
 			clear(lines[d.first-1 : d.last])
 		}
 	}
-	if kept == "" {
+	if kept.String() == "" {
 		return ""
 	}
 	for _, d := range s.imports {
-		if !qualifies(kept, d.names[0]) {
+		if !qualifies(kept.String(), d.names[0]) {
 			clear(lines[d.first-1 : d.last])
 		}
 	}

@@ -134,11 +134,11 @@ func (c *Comparison) changedName(object types.Object) string {
 	if other == nil {
 		return object.Name()
 	}
-	var chain string
+	var chain strings.Builder
 	for _, holder := range c.holders[other] {
-		chain += holder.Name() + "."
+		chain.WriteString(holder.Name() + ".")
 	}
-	return chain + other.object.Name()
+	return chain.String() + other.object.Name()
 }
 
 // TranslateFile returns the text of a file that was added to the release, with the names of the changed package.

@@ -154,7 +154,7 @@ func (t translation) translate(code string) (string, error) {
 
 func (t translation) translateChain(root *ast.Ident, selectors []*ast.Ident) (string, error) {
 	object := t.release.lookup(root.Name, t.from)
-	var fields string
+	var fields strings.Builder
 	for selected := object; len(selectors) > 0; selectors = selectors[1:] {
 		name := selectors[0].Name
 		if selected != nil {
@@ -163,16 +163,16 @@ func (t translation) translateChain(root *ast.Ident, selectors []*ast.Ident) (st
 		if selected != nil {
 			name = t.changedName(selected)
 		}
-		fields += "." + name
+		fields.WriteString("." + name)
 	}
 	switch {
 	case object == nil:
 		// An added file declares the name.
-		return root.Name + fields, nil
+		return root.Name + fields.String(), nil
 	case !t.release.isLocal(object):
-		return t.changedName(object) + fields, nil
+		return t.changedName(object) + fields.String(), nil
 	}
-	for _, candidate := range t.candidates(path{object, fields}) {
+	for _, candidate := range t.candidates(path{object, fields.String()}) {
 		if found, isVisible := t.reach(candidate, t.frame); isVisible && t.isVisible(found.root) {
 			return found.root.Name() + found.fields, nil
 		}

@@ -63,7 +63,7 @@ func (p *process) nameOf(fd uint64) string {
 
 // adoptThread records a new thread of a process.
 func (s *supervisor) adoptThread(id int, p *process) *thread {
-	t := &thread{Thread: tracee.Thread{ID: id}, process: p}
+	t := &thread{ID: id, process: p}
 	t.innerID = int(t.File("status").Number("NSpid", 10))
 	p.threads = append(p.threads, t)
 	s.threads = append(s.threads, t)

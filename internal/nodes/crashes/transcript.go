@@ -119,7 +119,7 @@ type parser struct {
 }
 
 func parse(lines []string) transcript {
-	p := parser{transcript: transcript{lines: make([]string, len(lines)), cutAt: -1}}
+	p := parser{lines: make([]string, len(lines)), cutAt: -1}
 	for i, line := range lines {
 		p.lines[i] = Plain(line)
 	}

@@ -303,7 +303,7 @@ func (c *Comparison) compareOn(ctx context.Context, nodes func() []string) (foun
 func (c *Comparison) countValues() (count int) {
 	for i := range c.recorded {
 		jsondiff.Scalars(jsondiff.Path{}, c.recorded[i].document, func(path jsondiff.Path, _ string) {
-			if c.counts(difference{Difference: jsondiff.Difference{Path: path}, recorded: &c.recorded[i]}) {
+			if c.counts(difference{Path: path, recorded: &c.recorded[i]}) {
 				count++
 			}
 		})

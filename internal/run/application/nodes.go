@@ -216,7 +216,7 @@ func (c *Comparison) surveyNodes(ctx context.Context) {
 	answersWith := make(map[jsondiff.Path]int)
 	for i := range c.recorded {
 		eachNodeField(&c.recorded[i], func(path jsondiff.Path, _ string) {
-			d := difference{Difference: jsondiff.Difference{Path: path, Kind: jsondiff.Value}, recorded: &c.recorded[i]}
+			d := difference{Path: path, Kind: jsondiff.Value, recorded: &c.recorded[i]}
 			h := c.fields[nodeFieldOf(d.recorded, path)]
 			answersWith[path]++
 			if why := c.describesNode(d); why != "" && answersWith[path] > 1 && !slices.Contains(varying, h) {

@@ -64,7 +64,7 @@ func (c *Callers) take(node string) *caller {
 		return idle[0]
 	}
 	return &caller{
-		thread: thread{Loop: c.loop, home: node, pinned: true, process: c.loop.newProcess()},
+		Loop: c.loop, home: node, pinned: true, process: c.loop.newProcess(),
 		client: c.loop.Open(node, true),
 	}
 }

@@ -163,8 +163,8 @@ func TestNodesThatAnswerButElectNobodyAreReportedWithTheirRolesAndTerms(t *testi
 	groups := func(second string) statusAt {
 		return func(string, time.Duration) histories.Status {
 			return histories.Status{Groups: &[]histories.GroupStatus{
-				{Group: "1", Status: histories.Status{Role: "candidate", Term: 4}},
-				{Group: "2", Status: histories.Status{Role: second, Term: 2}},
+				{Group: "1", Role: "candidate", Term: 4},
+				{Group: "2", Role: second, Term: 2},
 			}}
 		}
 	}

@@ -110,7 +110,7 @@ func New(config probe.Config, cluster Cluster) *Run {
 	r.Emergency = &emergency.Check{Env: env, Members: r.Members, Starter: r.Starter}
 	r.groups = &groups.Check{Env: env}
 	r.preload = preload.Check{Env: env, Answers: r.followers}
-	r.replicas = &replicas.Check{Operator: replicas.Operator{Env: env}, Members: r.Members}
+	r.replicas = &replicas.Check{Env: env, Members: r.Members}
 	r.recreate = &recreate.Check{Operator: r.replicas.Operator}
 	r.statuses = &statuses.Check{Env: env, Members: r.Members, Perform: cluster.Perform}
 	r.unasked = unasked.Check{Env: env, Members: r.Members}

@@ -33,7 +33,7 @@ func TestOnlyACrashHasItsExitInItsIdentity(t *testing.T) {
 func TestOnlyTheSameFailureFailsAndOnlyAFullCheckPasses(t *testing.T) {
 	vote, read := Identity{Kind: "one-vote-a-term"}, Identity{Kind: "stale-read"}
 	listed, added := known.Entry{Kind: "crash"}, known.Entry{Kind: "lost-write"}
-	openBug := known.Count{Entry: known.Entry{Kind: known.Any, Cause: "late-snapshot"}}
+	openBug := known.Count{Kind: known.Any, Cause: "late-snapshot"}
 	passed := func(met known.Count, lost ...string) Test {
 		return Test{IsDecided: true, HadFaults: true, LostChecks: lost, Known: []known.Count{met}}
 	}

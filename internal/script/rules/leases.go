@@ -2,7 +2,6 @@ package rules
 
 import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
-	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
 // leases has the rules for a leader that answers reads under a lease, without asking its followers (dissertation
@@ -53,8 +52,8 @@ var leases = []Rule{
 		Situation: "A asks B to campaign, and does not hear that B has won and committed a write",
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
 		Sequels: []Sequel{
-			{Option: stages.Option{Name: "muted-successor", Fault: moves.Partition}, script: transferToMutedNode},
-			{Option: stages.Option{Name: "paused-successor", Fault: moves.Pause}, script: transferToPausedNode},
+			{Name: "muted-successor", Fault: moves.Partition, script: transferToMutedNode},
+			{Name: "paused-successor", Fault: moves.Pause, script: transferToPausedNode},
 		},
 	},
 }

@@ -2,7 +2,6 @@ package rules
 
 import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
-	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
 // persistence has the rules that say what a node must keep on its disk.
@@ -35,7 +34,7 @@ var persistence = []Rule{
 		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 		Sequels: []Sequel{
-			{Option: stages.Option{Name: "stalled-sync", Fault: moves.StalledSync}, script: stallPastRetry},
+			{Name: "stalled-sync", Fault: moves.StalledSync, script: stallPastRetry},
 		},
 	},
 	{

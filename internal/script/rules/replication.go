@@ -3,7 +3,6 @@ package rules
 import (
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/internal/script/moves"
-	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
 // replication has the rules that say how followers get the log.
@@ -17,9 +16,9 @@ var replication = []Rule{
 		Situation: "C lacks many committed writes",
 		// The wipe comes last, because lost data can excuse a later violation.
 		Sequels: []Sequel{
-			{Option: stages.Option{Name: "rejoin", Fault: moves.Partition}, script: rejoinAfterCampaign},
-			{Option: stages.Option{Name: "idle-restart", Fault: moves.Kill}, script: restartWhileIdle},
-			{Option: stages.Option{Name: "idle-wipe", Fault: moves.Wipe}, script: wipeWhileIdle, Promise: traits.EmptyNode},
+			{Name: "rejoin", Fault: moves.Partition, script: rejoinAfterCampaign},
+			{Name: "idle-restart", Fault: moves.Kill, script: restartWhileIdle},
+			{Name: "idle-wipe", Fault: moves.Wipe, script: wipeWhileIdle, Promise: traits.EmptyNode},
 		},
 	},
 	{

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/script/moves"
-	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
 // requests has the rules by which a request takes effect once, although a node or its client sends it again.
@@ -18,9 +17,9 @@ var requests = []Rule{
 		Situation: "An update has taken effect, but the node that got it from its client does not learn that",
 		faults:    []moves.Kind{moves.Delay},
 		Sequels: []Sequel{
-			{Option: stages.Option{Name: "lost-leadership", Fault: moves.Delay}, script: forwardToDeposedLeader, rounds: 4},
-			{Option: stages.Option{Name: "slow-commit", Fault: moves.Delay}, script: commitSlowly},
-			{Option: stages.Option{Name: "slow-swaps", Fault: moves.Delay}, script: commitSwapsSlowly},
+			{Name: "lost-leadership", Fault: moves.Delay, script: forwardToDeposedLeader, rounds: 4},
+			{Name: "slow-commit", Fault: moves.Delay, script: commitSlowly},
+			{Name: "slow-swaps", Fault: moves.Delay, script: commitSwapsSlowly},
 		},
 	},
 	{

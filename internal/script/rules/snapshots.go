@@ -2,7 +2,6 @@ package rules
 
 import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
-	"github.com/capsize-raft/capsize/internal/script/stages"
 )
 
 // snapshots has the rules for taking, sending and installing snapshots.
@@ -28,7 +27,7 @@ var snapshots = []Rule{
 		Situation: "A has a long tail that B and C lack, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill},
 		Sequels: []Sequel{
-			{Option: stages.Option{Name: "still-running", Fault: moves.Reset}, script: replaceLogOfRunningNode},
+			{Name: "still-running", Fault: moves.Reset, script: replaceLogOfRunningNode},
 		},
 	},
 	{
@@ -80,9 +79,9 @@ var snapshots = []Rule{
 		Situation: "C misses two new voters, and catches up by a snapshot",
 		faults:    []moves.Kind{moves.Kill, moves.Promote},
 		Sequels: []Sequel{
-			{Option: stages.Option{Name: "new-learner", Fault: moves.AddLearner}, script: sendSnapshotToNewLearner},
-			{Option: stages.Option{Name: "returning-learner", Fault: moves.Promote}, script: sendSnapshotToReturningLearner},
-			{Option: stages.Option{Name: "missed-demotion", Fault: moves.Demote}, script: sendDemotionInSnapshot},
+			{Name: "new-learner", Fault: moves.AddLearner, script: sendSnapshotToNewLearner},
+			{Name: "returning-learner", Fault: moves.Promote, script: sendSnapshotToReturningLearner},
+			{Name: "missed-demotion", Fault: moves.Demote, script: sendDemotionInSnapshot},
 		},
 	},
 }

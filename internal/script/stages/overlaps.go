@@ -18,26 +18,26 @@ type overlap struct {
 // These are the overlaps. A removal or a demotion needs four nodes, because it must leave three voters.
 var (
 	withRemoval = overlap{
-		Option: Option{Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4},
-		begin:  func(sc *scene) { overlapWithChange(sc, moves.Remove) },
+		Name: "overlapping-removal", Fault: moves.Remove, MinNodes: 4,
+		begin: func(sc *scene) { overlapWithChange(sc, moves.Remove) },
 	}
 	withDemotion = overlap{
-		Option: Option{Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4},
-		begin:  func(sc *scene) { overlapWithChange(sc, moves.Demote) },
+		Name: "overlapping-demotion", Fault: moves.Demote, MinNodes: 4,
+		begin: func(sc *scene) { overlapWithChange(sc, moves.Demote) },
 	}
 	// With withMissedDemotion, the node learns of its demotion only when it catches up. See [scene.missDemotion].
-	withMissedDemotion = overlap{Option: Option{Name: "missed-demotion", Fault: moves.Demote, MinNodes: 4}}
+	withMissedDemotion = overlap{Name: "missed-demotion", Fault: moves.Demote, MinNodes: 4}
 	// With withSnapshot, the absent side misses so many writes that it learns of the change from a snapshot. See
 	// [scene.missedChanges].
-	withSnapshot = overlap{Option: Option{Name: "overlapping-snapshot", Fault: moves.Partition, Snapshots: true}}
+	withSnapshot = overlap{Name: "overlapping-snapshot", Fault: moves.Partition, Snapshots: true}
 	withTransfer = overlap{
-		Option: Option{Name: "overlapping-transfer", Fault: moves.Transfer},
-		begin:  (*scene).overlapWithTransfer,
+		Name: "overlapping-transfer", Fault: moves.Transfer,
+		begin: (*scene).overlapWithTransfer,
 	}
 	// This overlap needs five nodes, because the two changes must leave three voters.
 	withSecondChange = overlap{
-		Option: Option{Name: "second-change", Fault: moves.RemoveRunning, MinNodes: 5},
-		begin:  (*scene).overlapWithProposal,
+		Name: "second-change", Fault: moves.RemoveRunning, MinNodes: 5,
+		begin: (*scene).overlapWithProposal,
 	}
 )
 

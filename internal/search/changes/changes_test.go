@@ -232,7 +232,7 @@ func FuzzNoLineOfAFileOutsideTheProgramHasRun(f *testing.F) {
 	f.Add(original)
 	f.Add("}\r\n`a\n\x00")
 	f.Fuzz(func(t *testing.T, text string) {
-		changed := file{Source: statements.Source{Text: text}, hunks: []workcopy.Hunk{{To: len(codeLines(text))}}}
+		changed := file{Text: text, hunks: []workcopy.Hunk{{To: len(codeLines(text))}}}
 		var result reports.ChangedCode
 		changed.addTo(&result, bytes.Repeat([]byte{1}, len(text)))
 		if result.Ran > 0 {

@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/internal/instrument/statements"
 )
 
 func TestOnlyAChangedLineInTheStackOrWithTheLoggedTextIsNamed(t *testing.T) {
 	const text = "package raft\nfunc f() {\n\tlog.Printf(\"entry %d is not in the log\", i)\n\tg()\n}\n"
 	// The hunk counts from 0 and excludes To, so only line 3, which logs, has changed.
-	changed := &file{Source: statements.Source{Text: text}, name: "raft/log.go", hunks: []workcopy.Hunk{{From: 2, To: 3}}}
+	changed := &file{Text: text, name: "raft/log.go", hunks: []workcopy.Hunk{{From: 2, To: 3}}}
 	set := &Set{files: []*file{changed}}
 	for output, want := range map[string]string{
 		"\t/src/raft/log.go:3 +0x1d":       "raft/log.go:3 is in the stack",

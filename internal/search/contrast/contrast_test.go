@@ -10,7 +10,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
 // testsWith returns a set of count tests. The first with[kind] of them have an event of that kind, on n1.
@@ -25,7 +24,7 @@ func testsWith(count int, with map[string]int) *Tests {
 
 // event returns an event of the timeline that has happened on a node in the given second.
 func event(kind, node string, second int) Event {
-	return Event{Event: timeline.Event{Kind: kind, Node: node, At: time.Duration(second) * time.Second}}
+	return Event{Kind: kind, Node: node, At: time.Duration(second) * time.Second}
 }
 
 // line returns a log line that is its own template.

@@ -40,10 +40,10 @@ type Counter struct {
 // New returns a counter without tests.
 func New() *Counter {
 	return &Counter{
-		Coverage: reports.Coverage{Faults: make(map[string]int), Workloads: make(map[string]int)},
-		states:   make(map[string]bool),
-		checked:  make(map[string]bool),
-		skipped:  make(map[string]checkers.Need),
+		Faults: make(map[string]int), Workloads: make(map[string]int),
+		states:  make(map[string]bool),
+		checked: make(map[string]bool),
+		skipped: make(map[string]checkers.Need),
 	}
 }
 

@@ -59,7 +59,7 @@ func coverageOfOneTest(workload, fault, skipped string) reports.Coverage {
 			checkers.Result{Checker: name, Verdict: checkers.Valid, Skip: name == skipped, Needs: checkers.Need(name)})
 	}
 	c := New()
-	c.Add(Test{ListedTest: reports.ListedTest{Workload: workload, Nodes: 3}, Results: results}, time.Second)
+	c.Add(Test{Workload: workload, Nodes: 3, Results: results}, time.Second)
 	return c.Result(Scope{
 		Workloads: []string{"register", "set", "bank"},
 		Nemesis:   []string{"kill", "pause", "clock"},
@@ -133,9 +133,9 @@ func TestTheCurveOfALongSearchHasFewPoints(t *testing.T) {
 func TestTheListOfTestsIsBoundedButKeepsRoomForFailures(t *testing.T) {
 	c := New()
 	for seed := range uint64(3 * maxListedAny) {
-		c.Add(Test{ListedTest: reports.ListedTest{Seed: seed, Verdict: "valid"}}, time.Second)
+		c.Add(Test{Seed: seed, Verdict: "valid"}, time.Second)
 	}
-	c.Add(Test{ListedTest: reports.ListedTest{Verdict: "invalid", Report: "in/a/pod"}}, time.Second)
+	c.Add(Test{Verdict: "invalid", Report: "in/a/pod"}, time.Second)
 	if got, want := len(c.Listed), maxListedAny+1; got != want {
 		t.Errorf("%d tests are listed, want %d", got, want)
 	}

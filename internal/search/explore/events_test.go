@@ -11,9 +11,9 @@ func TestAStepWaitsOnlyForAnEventThatItsTestCanCause(t *testing.T) {
 	system := described
 	system.Settings = []Setting{{Name: "snapshot", Values: []string{"1", "100"}, Low: "1"}}
 	system.Events = []Event{
-		{Trigger: schedule.Trigger{Log: "restored"}, Causes: [][]string{{"kill", "snapshot=1"}}},
+		{Log: "restored", Causes: [][]string{{"kill", "snapshot=1"}}},
 		// No drawn test has amnesia, so none can cause this line.
-		{Trigger: schedule.Trigger{Log: "impossible"}, Causes: [][]string{{"amnesia"}}},
+		{Log: "impossible", Causes: [][]string{{"amnesia"}}},
 	}
 	waiting := 0
 	for _, test := range drawn(system, Test{}) {

@@ -21,7 +21,7 @@ var described = System{
 	MaxLinkDelay: 25 * time.Millisecond,
 	Settings:     []Setting{{Name: "snapshot", Values: []string{"1", "100"}}},
 	Events: []Event{
-		{Trigger: schedule.Trigger{Log: "rare"}, Count: 1}, {Trigger: schedule.Trigger{Log: "common"}, Count: 5000},
+		{Log: "rare", Count: 1}, {Log: "common", Count: 5000},
 	},
 }
 

@@ -29,9 +29,9 @@ func templateOf(step schedule.Step) template {
 	fault := builtIn(step.Fault)
 	about := fault.About()
 	return template{
-		StepTemplate: schedule.StepTemplate{Target: step.Target, Params: step.Params},
-		fault:        fault,
-		about:        &about,
+		Target: step.Target, Params: step.Params,
+		fault: fault,
+		about: &about,
 	}
 }
 

@@ -104,7 +104,7 @@ func renamedList(list string, names map[string]string) (_ string, ok bool) {
 	newName := func(node string) string { return names[node] }
 	lacksName := func(node string) bool { return names[node] == "" }
 	var kept []string
-	for _, item := range strings.Split(list, ",") {
+	for item := range strings.SplitSeq(list, ",") {
 		if !slices.ContainsFunc(nodeName.FindAllString(item, -1), lacksName) {
 			kept = append(kept, nodeName.ReplaceAllStringFunc(item, newName))
 		}

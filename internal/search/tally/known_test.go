@@ -14,8 +14,8 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 	// withCrashes returns the counts for two known findings, of which the stale read never occurs.
 	withCrashes := func(crashes int) []known.Count {
 		return []known.Count{
-			{Entry: known.Entry{Kind: "crash"}, Count: crashes},
-			{Entry: known.Entry{Kind: "stale-read"}, Count: 0},
+			{Kind: "crash", Count: crashes},
+			{Kind: "stale-read", Count: 0},
 		}
 	}
 	var sum Tally
@@ -61,7 +61,7 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 			var worker, sum Tally
 			worker.Add(Passed, 10)
 			for range c.tests {
-				worker.AddKnown([]known.Count{{Entry: known.Entry{Kind: c.kind}, Count: 1}}, "")
+				worker.AddKnown([]known.Count{{Kind: c.kind, Count: 1}}, "")
 			}
 			var part reports.Exploration
 			worker.Conclude(&part)
@@ -76,7 +76,7 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 func TestOnlyTheFirstTestWithAKnownFindingIsKept(t *testing.T) {
 	var worker Tally
 	worker.Add(Passed, 2)
-	outage := func() []known.Count { return []known.Count{{Entry: known.Entry{Kind: known.Outage}, Count: 1}} }
+	outage := func() []known.Count { return []known.Count{{Kind: known.Outage, Count: 1}} }
 	if !worker.AddKnown(outage(), "first") {
 		t.Error("AddKnown() = false for the first test, want true")
 	}

@@ -1,6 +1,8 @@
 package libraries
 
 import (
+	"slices"
+
 	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
@@ -87,9 +89,9 @@ func (m *member) compare(end observed.Position) (common uint64, missing []uint64
 
 // extend appends entries whose terms are listed from the last one backwards.
 func (m *member) extend(missing []uint64) {
-	for i := len(missing) - 1; i >= 0; i-- {
-		m.terms = append(m.terms, missing[i])
-		m.emit(invariants.Event{Kind: invariants.Append, Index: m.last(), Term: missing[i], Hash: m.hashAt(m.last())})
+	for _, m0 := range slices.Backward(missing) {
+		m.terms = append(m.terms, m0)
+		m.emit(invariants.Event{Kind: invariants.Append, Index: m.last(), Term: m0, Hash: m.hashAt(m.last())})
 		if m.entries[m.at(m.last())].isChange {
 			m.emit(invariants.Event{Kind: invariants.ConfAppend, Index: m.last()})
 		}

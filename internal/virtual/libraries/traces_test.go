@@ -72,7 +72,7 @@ var (
 
 // newStory lets member 1 lead term 2, commit an entry that member 2 has too, and append another.
 func newStory() *story {
-	s := &story{Circumstances: Circumstances{Durable: true}, members: make(map[uint64]*observed.Member)}
+	s := &story{Durable: true, members: make(map[uint64]*observed.Member)}
 	for id := uint64(1); id <= 3; id++ {
 		s.start(id, observed.State{Term: 1, Last: initial})
 	}

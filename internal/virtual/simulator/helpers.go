@@ -76,16 +76,14 @@ func (h *helpers) start(host *kernel.Host, c helper.Command, env []string) (*hel
 	h.running = append(h.running, running)
 	running.kill = host.StartHelper(kernel.Helper{
 		Stdin: running.stdin, Stdout: running.stdout,
-		Command: kernel.Command{
-			Args: c.Argv, Env: env, Dir: c.Dir, Variables: program.variables, Main: program.main,
-			Output: func(line string) { fmt.Fprintln(c.Stderr, line) },
-			Exited: func(code int, refused string) {
-				status := fmt.Sprint("exit status ", code)
-				if refused != "" && code != 0 {
-					h.noteRefusal(fmt.Errorf("%s: %s, and the process then ended with %s", name, refused, status))
-				}
-				h.ended(running, status)
-			},
+		Args: c.Argv, Env: env, Dir: c.Dir, Variables: program.variables, Main: program.main,
+		Output: func(line string) { fmt.Fprintln(c.Stderr, line) },
+		Exited: func(code int, refused string) {
+			status := fmt.Sprint("exit status ", code)
+			if refused != "" && code != 0 {
+				h.noteRefusal(fmt.Errorf("%s: %s, and the process then ended with %s", name, refused, status))
+			}
+			h.ended(running, status)
 		},
 	})
 	return process, nil

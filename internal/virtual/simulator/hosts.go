@@ -71,14 +71,15 @@ func (h *hosts) Listen(node, port string) string {
 func (h *hosts) findFixedPorts(adapter systems.System) {
 	first := h.names[0]
 	process := adapter.Process(h, first)
-	told := strings.Join(slices.Concat(process.Argv, process.Env), " ")
+	var told strings.Builder
+	told.WriteString(strings.Join(slices.Concat(process.Argv, process.Env), " "))
 	for _, file := range process.Files {
-		told += " " + file.Text
+		told.WriteString(" " + file.Text)
 	}
 	hasImage := systems.CapabilitiesOf(adapter).Image != ""
 	for _, port := range h.ports {
 		_, number, _ := net.SplitHostPort(h.Listen(first, port.Name))
-		if hasImage || !strings.Contains(told, number) {
+		if hasImage || !strings.Contains(told.String(), number) {
 			h.fixedPorts[port.Name] = port.Number
 		}
 	}

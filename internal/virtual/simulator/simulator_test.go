@@ -18,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
@@ -49,7 +48,7 @@ func prepared(t *testing.T) *test {
 	}
 	nodes := []string{"n1", "n2"}
 	job := virtual.Job{
-		Plan: probe.Plan{Nodes: nodes, Clients: 1}, System: filepath.Join(dir, "system.yaml"),
+		Nodes: nodes, Clients: 1, System: filepath.Join(dir, "system.yaml"),
 		Workload: "register", Load: load.Options{Nodes: nodes}, Pace: load.Pace{Seed: 7},
 		History: filepath.Join(dir, "history.jsonl"), Scratch: t.TempDir(),
 		NodeDir: map[string]string{"n1": filepath.Join(dir, "n1"), "n2": filepath.Join(dir, "n2")},

@@ -193,10 +193,8 @@ func (t *test) newPhases() *phases.Run {
 	return phases.New(probe.Config{
 		Plan: t.Plan, System: t.system, Clock: now, History: t.history,
 		Observer: observer.New(t.history, t.system.Groups.Main),
-		Hooks: probe.Hooks{
-			Note: t.note, AfterFinalReads: t.afterFinalReads, AfterUnmetDemand: t.keepStacks, AwaitRelease: t.awaitRelease,
-			Output: t.hosts.output, ReadFile: t.readFile, WriteFile: t.writeFile, EndTraces: t.endTraces,
-		},
+		Note:     t.note, AfterFinalReads: t.afterFinalReads, AfterUnmetDemand: t.keepStacks, AwaitRelease: t.awaitRelease,
+		Output: t.hosts.output, ReadFile: t.readFile, WriteFile: t.writeFile, EndTraces: t.endTraces,
 	}, operated{t.nemesis, t})
 }
 

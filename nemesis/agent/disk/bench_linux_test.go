@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/hanwen/go-fuse/v2/fs"
-	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
@@ -64,7 +63,7 @@ func BenchmarkDisk(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			server, err := fs.Mount(dir, root, &fs.Options{MountOptions: fuse.MountOptions{DirectMountStrict: true}})
+			server, err := fs.Mount(dir, root, &fs.Options{DirectMountStrict: true})
 			if err != nil {
 				b.Fatal(err)
 			}

@@ -102,7 +102,7 @@ func (s *server) mount(o Options) error {
 	}
 	s.layer.rules = newRules(func() { s.send(answer{Event: eventTripped}) })
 	data := &fs.LoopbackRoot{Path: s.layer.root, Dev: st.Dev}
-	top := &node{LoopbackNode: fs.LoopbackNode{RootData: data}, l: s.layer}
+	top := &node{RootData: data, l: s.layer}
 	data.RootNode = top
 	var never time.Duration // the kernel caches no names: a power failure changes them behind it
 	fused, err := fs.Mount(o.Mountpoint, top, &fs.Options{

@@ -38,7 +38,7 @@ type node struct {
 
 // WrapChild wraps every node of the tree.
 func (n *node) WrapChild(context.Context, fs.InodeEmbedder) fs.InodeEmbedder {
-	return &node{LoopbackNode: fs.LoopbackNode{RootData: n.RootData}, l: n.l}
+	return &node{RootData: n.RootData, l: n.l}
 }
 
 func (n *node) below() string { return n.Path(n.Root()) }

@@ -64,7 +64,7 @@ func parseHierarchies(mountinfo string) hierarchies {
 		case m.v2 && h.two == nil:
 			h.two = &m
 		case super[0] == "cgroup":
-			for _, option := range strings.Split(super[2], ",") {
+			for option := range strings.SplitSeq(super[2], ",") {
 				if option == "blkio" {
 					option = "io"
 				}
@@ -139,7 +139,7 @@ func distributor(top, dir, controller string) (string, error) {
 			return "", err
 		}
 		n := 0
-		for _, name := range strings.Fields(string(text)) {
+		for name := range strings.FieldsSeq(string(text)) {
 			if slices.Contains([]string{"cpu", "memory", "pids", "io"}, name) {
 				n++
 			}
@@ -230,7 +230,7 @@ func (c Cgroup) remove() error {
 	parent := Cgroup{Dir: c.Parent}
 	var problem error
 	for end := time.Now().Add(changeLimit); ; time.Sleep(time.Millisecond) {
-		for _, pid := range strings.Fields(c.read("cgroup.procs")) {
+		for pid := range strings.FieldsSeq(c.read("cgroup.procs")) {
 			if err := parent.write("cgroup.procs", pid); err != nil && !errors.Is(err, unix.ESRCH) {
 				problem = fmt.Errorf("move pid %s back to %s: %w", pid, c.Parent, err)
 			}

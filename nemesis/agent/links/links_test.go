@@ -90,7 +90,7 @@ func (f *fixture) block(pairs ...direction) map[string]uint64 {
 func inStack(functions ...string) bool {
 	stacks := make([]byte, 1<<20)
 	stacks = stacks[:runtime.Stack(stacks, true)]
-	for _, stack := range strings.Split(string(stacks), "\n\n") {
+	for stack := range strings.SplitSeq(string(stacks), "\n\n") {
 		if !slices.ContainsFunc(functions, func(name string) bool { return !strings.Contains(stack, name+"(") }) {
 			return true
 		}

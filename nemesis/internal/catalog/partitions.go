@@ -471,7 +471,7 @@ func parseChain(text string, nodes []string) (chain [3][]string, ok bool) {
 	}
 	seen := make(map[string]bool)
 	for i, group := range groups {
-		for _, name := range strings.Split(group, "+") {
+		for name := range strings.SplitSeq(group, "+") {
 			name = strings.TrimSpace(name)
 			if seen[name] || !slices.Contains(nodes, name) {
 				return chain, false

@@ -107,9 +107,7 @@ func (c *FS) Restart() {
 		}
 	}
 	c.names, c.durable = names, map[string]*inode{}
-	for name, file := range names {
-		c.durable[name] = file
-	}
+	maps.Copy(c.durable, names)
 	c.crashed, c.crashAt, c.syncErr = false, 0, nil
 	c.boot++
 }

@@ -3,6 +3,7 @@ package workloadtest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,10 +29,8 @@ type judge struct {
 
 func (judge) Name() string { return "judge" }
 func (j judge) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	for _, op := range histories.Operations(run.History) {
-		if j.finds(op) {
-			return checkers.Result{Verdict: checkers.Invalid}
-		}
+	if slices.ContainsFunc(histories.Operations(run.History), j.finds) {
+		return checkers.Result{Verdict: checkers.Invalid}
 	}
 	return checkers.Result{Verdict: checkers.Valid}
 }

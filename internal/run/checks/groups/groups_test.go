@@ -14,7 +14,7 @@ import (
 // TestEveryGroupMustKeepItsValueAndAcceptAWrite uses the name of each group as its key.
 func TestEveryGroupMustKeepItsValueAndAcceptAWrite(t *testing.T) {
 	report := func(c *probetest.Cluster, role string) {
-		meta := histories.GroupStatus{Group: "meta", Status: histories.Status{Role: role}}
+		meta := histories.GroupStatus{Group: "meta", Role: role}
 		c.Env.Observer.Report("n1", histories.Status{Up: true, Groups: &[]histories.GroupStatus{meta}})
 	}
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/run/checks/replicas"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -27,7 +26,7 @@ func TestARecreatedGroupHasOnlyItsNewValues(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Can.GroupChanges.Scratch = "scratch"
 		c.Env.Can.GroupChanges.Create = func(context.Context, clusters.Cluster, systems.GroupRequest) error { return nil }
-		check := &Check{Operator: replicas.Operator{Env: c.Env}}
+		check := &Check{Env: c.Env}
 		for range 2 {
 			_, injectErr := check.Procedure().Inject(ctx, schedule.Planned{})
 			_, healErr := check.Procedure().Heal(ctx, schedule.Planned{})

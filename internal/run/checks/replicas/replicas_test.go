@@ -51,7 +51,7 @@ func newShardedRun(bug, voters string) (*Check, *sharded) {
 	s := &sharded{bug: bug, voters: strings.Fields(voters), Cluster: probetest.New()}
 	s.Nodes["n4"] = new(probetest.Node)
 	s.Nodes["n5"] = new(probetest.Node)
-	run := &Check{Operator: Operator{Env: s.Env}, Members: members.New(s.Env)}
+	run := &Check{Env: s.Env, Members: members.New(s.Env)}
 	run.Can.Membership = nil
 	run.Groups = probe.Groups{Count: 2, OfKey: func(string) string { return "g" }}
 	run.Nodes = []string{"n1", "n2", "n3", "n4", "n5"}
@@ -192,7 +192,7 @@ func TestAGroupMustGetItsVotersBackAfterHealing(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			run, s := newShardedRun("unanswered", "n1 n2 n3")
 			performStep(t, run, "shrink-group", schedule.Params{"replicas": "1"}, func() {})
-			leads := histories.GroupStatus{Group: "g", Status: histories.Status{Role: "leader", Term: 1}}
+			leads := histories.GroupStatus{Group: "g", Role: "leader", Term: 1}
 			run.Observer.Report("n1", histories.Status{Up: true, Groups: &[]histories.GroupStatus{leads}})
 			// The unanswered removal takes effect again.
 			s.voters = []string{"n1", "n3"}

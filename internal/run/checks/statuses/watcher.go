@@ -72,7 +72,7 @@ const maxCommits = 16
 func newWatcher(c clusterTraits) *watcher {
 	w := &watcher{cluster: c, steps: make(map[int]*histories.Fault)}
 	for _, name := range c.Nodes {
-		w.nodes = append(w.nodes, &node{name: name, wipedUntil: -1, vote: vote{isVoter: true, knownSince: -settleTime}})
+		w.nodes = append(w.nodes, &node{name: name, wipedUntil: -1, isVoter: true, knownSince: -settleTime})
 	}
 	w.Seen = Seen{isOwn: c.IsOwn, isSelfManaged: c.IsSelfManaged}
 	if c.IsSelfManaged {

@@ -21,7 +21,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/run/traffic"
 	"github.com/capsize-raft/capsize/systems"
@@ -102,15 +101,11 @@ func New() *Cluster {
 		Cut:    func(pairs []faultspec.Pair) { c.Update(func() { c.cut(pairs) }) },
 	})
 	c.Env = probe.NewEnv(probe.Config{
-		Plan: probe.Plan{
-			Nodes: []string{"n1", "n2", "n3"}, Clients: 1, Disturbed: true, ProbeFaults: faultspec.ProbeFaults(),
-			OpTimeout: time.Second, RecoveryLimit: 10 * time.Second, ReadyLimit: 20 * time.Second,
-			Backoff: clientloop.DefaultBackoff, Promises: rundir.Promises{ServeWithin: 4 * time.Second},
-		},
-		System: probe.System{
-			Adapter: simulated.Adapter(c.Client), Can: systems.Capabilities{Membership: c, State: c.state, Status: c.status},
-		},
-		Hooks: probe.Hooks{Say: c.say, Note: func(format string, args ...any) { c.say("note: "+format, args...) }},
+		Nodes: []string{"n1", "n2", "n3"}, Clients: 1, Disturbed: true, ProbeFaults: faultspec.ProbeFaults(),
+		OpTimeout: time.Second, RecoveryLimit: 10 * time.Second, ReadyLimit: 20 * time.Second,
+		Backoff: clientloop.DefaultBackoff, ServeWithin: 4 * time.Second,
+		Adapter: simulated.Adapter(c.Client), Can: systems.Capabilities{Membership: c, State: c.state, Status: c.status},
+		Say: c.say, Note: func(format string, args ...any) { c.say("note: "+format, args...) },
 		Clock: now, History: c.History, Observer: observer.New(c.History, ""), Cluster: c,
 	})
 	c.Env.Recovery = probe.Recovery{Healed: true, ReadsAnswered: true, Limit: c.Env.RecoveryLimit}

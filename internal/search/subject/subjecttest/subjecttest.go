@@ -63,7 +63,7 @@ func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome 
 	}
 	results := slices.Concat(findings, []checkers.Result{faults, statistics})
 	return &trial.Outcome{
-		Test:      trial.Test{Plan: harness.DefaultPlan()},
+		Plan:      harness.DefaultPlan(),
 		Run:       &reports.Run{Dir: t.TempDir()},
 		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: results},
 	}
