@@ -15,6 +15,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"connectrpc.com/connect/v2"
@@ -123,7 +124,7 @@ func (c Call) send(path string, message []byte) (rawAnswer, error) {
 		return got, link.err
 	case err == nil:
 		got.response = response.ProtoReflect().GetUnknown()
-	case failure != nil && failure.IsRemote() && failure.Code() != 0:
+	case failure != nil && link.hasReceived(failure.Code()):
 		got.Status = answers.GRPCStatus(uint32(failure.Code()))
 		got.Message = failure.Message()
 		got.details = failure.Details()
@@ -140,6 +141,12 @@ type transport struct {
 	call     Call
 	metadata http.Header
 	err      error
+}
+
+// hasReceived reports whether the server has sent an error with this code. The library gives codes to its own errors
+// too, and marks them as remote like those of the server.
+func (t *transport) hasReceived(code connect.Code) bool {
+	return code != 0 && t.metadata.Get("Grpc-Status") == strconv.FormatUint(uint64(code), 10)
 }
 
 // Do implements [connecthttp.HTTPClient].
