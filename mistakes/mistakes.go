@@ -18,7 +18,7 @@ import (
 
 var (
 	unknownKey = lazy.Compile(`^(line \d+: )field (.+) not found in type (\S+)$`)
-	wrongValue = lazy.Compile("^(line \\d+: )cannot unmarshal !!(\\w+)(?: `(.*)`)? into (.+)$")
+	wrongValue = lazy.Compile("^(line \\d+: )cannot construct !!(\\w+)(?: `(.*)`)? into (.+)$")
 )
 
 // InYAML explains why a YAML file could not be decoded into a value of that type.

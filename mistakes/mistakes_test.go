@@ -45,7 +45,7 @@ func TestAMistakeInAFileIsExplainedWithoutGoTypes(t *testing.T) {
 		"keep: 7":                      `"7", want true or false`,
 		"nodes: many\nsteps: [{a: 1}]": `line 1: "many", want a whole number; line 2: unknown key "a"`,
 		"":                             "the file is empty",
-		"steps: [":                     "yaml: line 1:",
+		"steps: [":                     "did not find expected node content",
 	} {
 		var into file
 		decoder := yaml.NewDecoder(strings.NewReader(text))

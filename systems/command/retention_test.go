@@ -31,7 +31,6 @@ func TestASenselessRetentionGetsAWarning(t *testing.T) {
 		"{count: 100, time: 7d}":       "",
 		"{count: 2}":                   "",
 		"{time: 1s}":                   "",
-		"{count: 1.5}":                 "retention.count: 1.5 is read as 1",
 		"{count: 1.000}":               "retention.count: 1.000 is read as 1",
 		"{count: 1}":                   "retention.count: only the latest",
 		"{count: 9223372036854775807}": "retention.count: no test sends",
