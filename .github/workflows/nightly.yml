@@ -30,7 +30,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - name: Install the systems under test
       run: |
         sudo apt-get update -qq
@@ -69,7 +69,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - uses: actions/cache/restore@v5
       with:
         path: runs/nightly/*/nightly.json
@@ -106,7 +106,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - name: Install etcd
       run: |
         sudo apt-get update -qq
@@ -127,7 +127,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - name: Install etcd
       run: |
         sudo apt-get update -qq
@@ -150,7 +150,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - name: Search an application with each habit and each bug
       run: |
         go build -o bin/ ./cmd/checker
@@ -173,7 +173,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - name: Search the libraries with and without new bugs
       run: |
         go build -o bin/ ./cmd/checker
@@ -193,7 +193,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - uses: actions/cache/restore@v5
       with:
         path: runs/power/*/power.json
@@ -243,7 +243,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - uses: actions/cache@v5
       with:
         path: ~/.cache/capsize-kubernetes/hyperkube-*
@@ -257,7 +257,7 @@ jobs:
     steps:
     - uses: actions/checkout@v6
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8}
+      with: {go-version: 1.27.5}
     - name: Every fuzz target of every module
       run: ci/fuzz -time 2m -keep fuzz-failures
     # Unpack the artifact in a checkout, and go test repeats each failure.

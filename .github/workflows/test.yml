@@ -18,7 +18,7 @@ jobs:
     - uses: actions/checkout@v6
       with: {persist-credentials: false, fetch-depth: 0} # some tests build earlier commits
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.8, cache: false} # the tests run as root, with the caches of root
+      with: {go-version: 1.27.5, cache: false} # the tests run as root, with the caches of root
     - name: Allow user namespaces, which some tests need and Ubuntu restricts
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     - name: Tests and linters
@@ -32,6 +32,6 @@ jobs:
     - uses: actions/checkout@v6
       with: {persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: 1.26.x, check-latest: true} # with the latest fixes of the standard library
+      with: {go-version: 1.27.x, check-latest: true} # with the latest fixes of the standard library
     - name: govulncheck
       run: ci/test vulnerabilities
