@@ -168,7 +168,7 @@ func readMapping(path string) (reading.Mapping, error) {
 // command returns the command that judges the file in the same way.
 func (o FileOptions) command(path, workload string) string {
 	var command strings.Builder
-	command.WriteString(fmt.Sprintf("%s check %s", reports.Program(), rundir.ShellPath(path)))
+	fmt.Fprintf(&command, "%s check %s", reports.Program(), rundir.ShellPath(path))
 	for _, flag := range []struct{ name, value string }{
 		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial}, {"total", o.Total},
 		{"lease", o.Lease}, {"mapping", o.Mapping},

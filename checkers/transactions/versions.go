@@ -296,11 +296,11 @@ func (c *check) versionCycle(edges []edge) (cycle []int32) {
 
 func (c *check) explainVersions(k int32, cycle []int32) Anomaly {
 	var text strings.Builder
-	text.WriteString(fmt.Sprintf("the values of register %s were observed in a cycle, each before the next:", c.keys[k].name))
+	fmt.Fprintf(&text, "the values of register %s were observed in a cycle, each before the next:", c.keys[k].name)
 	a := Anomaly{Key: c.keys[k].name}
 	for _, t := range cycle {
 		a.Txns = append(a.Txns, int(t))
-		text.WriteString(fmt.Sprintf(" %d (of %s)", c.wrote(t, k), c.name(t)))
+		fmt.Fprintf(&text, " %d (of %s)", c.wrote(t, k), c.name(t))
 	}
 	a.Text = text.String()
 	return a

@@ -69,7 +69,7 @@ func (c *Cluster) namesOn(reader string) string {
 		if c.hidden[reader] && node != reader {
 			address = "#"
 		}
-		text.WriteString(fmt.Sprintf("%-15s %s\n", address, node))
+		fmt.Fprintf(&text, "%-15s %s\n", address, node)
 	}
 	return text.String()
 }

@@ -87,7 +87,6 @@ func FindingOfLine(run *Run, line *LogLine, previous string) Finding {
 	kind, text := line.Finding()
 	f := Finding{
 		Class: ClassCrash, Nodes: []string{line.Node}, To: run.End(), Kind: kind, Text: line.summary(),
-
 		Stop:    &Stop{Output: append([]string{previous}, Lines(line)...), Line: line, KnownText: text},
 		Symptom: Symptom{Name: words.Capitalized(line.Kind), RunKind: kind, Line: line}.on(line.Node)}
 	if !known.IsCrash(kind) { // No fault explains a data race.

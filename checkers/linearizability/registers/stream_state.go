@@ -1,8 +1,9 @@
 package registers
 
-import "slices"
-
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // A Stream has the state that [Check] would compute from the history so far, with the operations in flight as
 // indeterminate ones. Each event adds one operation to a chain, so only the consequences of that are checked.
@@ -139,7 +140,6 @@ func (s *Stream) activate(k int32, call int64) bool {
 		j = e
 	}
 	for _, j := range slices.Backward(s.path) {
-
 		s.values.at(j).onPath = false
 		if root == none {
 			s.begin(j, s.values.at(j))

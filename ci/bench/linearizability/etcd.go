@@ -43,7 +43,7 @@ func etcd(ctx context.Context, b *bench) error {
 	for _, c := range a.Compared {
 		sum.Search, sum.Register, sum.Porcupine = sum.Search+c.Search, sum.Register+c.Register, sum.Porcupine+c.Porcupine
 		if c.Search > c.Porcupine {
-			slower.WriteString(fmt.Sprintf("; %s: %s, Porcupine %s", c.Name, c.Search, c.Porcupine))
+			fmt.Fprintf(&slower, "; %s: %s, Porcupine %s", c.Name, c.Search, c.Porcupine)
 		}
 	}
 	closest := slices.MinFunc(a.Compared, func(x, y compare) int { return cmp.Compare(x.times(), y.times()) })

@@ -26,7 +26,7 @@ func (c *Cluster) writeHosts(ctx context.Context) error {
 	var text strings.Builder
 	text.WriteString("127.0.0.1 localhost\n::1 localhost\n")
 	for _, node := range c.Nodes() {
-		text.WriteString(fmt.Sprintf("%-39s %s\n", c.pod(node).address, node))
+		fmt.Fprintf(&text, "%-39s %s\n", c.pod(node).address, node)
 	}
 	var group errgroup.Group
 	for _, node := range c.Nodes() {

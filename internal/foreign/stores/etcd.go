@@ -77,12 +77,12 @@ func (e entry) String() string {
 // String lists the entries.
 func (s *store) String() string {
 	var text strings.Builder
-	text.WriteString(fmt.Sprintf("revision %d", s.revision))
+	fmt.Fprintf(&text, "revision %d", s.revision)
 	if s.compacted != notCompacted {
-		text.WriteString(fmt.Sprintf(", compacted at %d", s.compacted))
+		fmt.Fprintf(&text, ", compacted at %d", s.compacted)
 	}
 	for _, e := range s.entries {
-		text.WriteString(fmt.Sprintf(", %s = %s since %d", e.key, histories.Int(e.value), e.revision))
+		fmt.Fprintf(&text, ", %s = %s since %d", e.key, histories.Int(e.value), e.revision)
 	}
 	return text.String()
 }
