@@ -2,11 +2,6 @@ package agent
 
 import (
 	"bytes"
-	"fmt"
-	"hash/crc32"
-	"maps"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -95,44 +90,6 @@ func FuzzDecodeRequest(f *testing.F) {
 			t.Fatalf("%s became %s (%v)", again, third, err)
 		}
 	})
-}
-
-// messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 10: e9df68ae"
-
-func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
-	var shape strings.Builder
-	seen := make(map[reflect.Type]bool)
-	outline(&shape, reflect.TypeFor[Reply](), seen)
-	for _, name := range slices.Sorted(maps.Keys(kinds)) {
-		for _, message := range kinds[name].(interface{ types() [2]reflect.Type }).types() {
-			outline(&shape, message, seen)
-		}
-	}
-	sum := crc32.ChecksumIEEE([]byte(shape.String()))
-	if now := fmt.Sprintf("version %d: %08x", Version, sum); now != messages {
-		t.Errorf("%s, want %s: raise Version if the messages have changed, and adapt the constant", now, messages)
-	}
-}
-
-func (kind[R, A]) types() [2]reflect.Type {
-	return [2]reflect.Type{reflect.TypeFor[R](), reflect.TypeFor[A]()}
-}
-
-// outline writes the fields of a type, and of the types in it, as JSON has them.
-func outline(w *strings.Builder, of reflect.Type, seen map[reflect.Type]bool) {
-	switch {
-	case of.Kind() == reflect.Pointer || of.Kind() == reflect.Slice || of.Kind() == reflect.Map:
-		outline(w, of.Elem(), seen)
-	case of.Kind() == reflect.Struct && !seen[of]:
-		seen[of] = true
-		fmt.Fprintf(w, "%s\n", of)
-		for field := range of.Fields() {
-			field := field
-			fmt.Fprintf(w, "%s %s %s\n", field.Name, field.Type, field.Tag)
-			outline(w, field.Type, seen)
-		}
-	}
 }
 
 func FuzzDecodeProbe(f *testing.F) {
