@@ -33,6 +33,15 @@ var processEdits = []edit{
 	before("runtime/time.go", "if when <= 0 {\n\t\tthrow(\"timer when", "when, period = t.capsizeSet(when, period);"),
 	before("runtime/time.go", "t.unlockAndRun(now, bubble)\n\tassertLockHeld", "if t.capsizePostpone() { goto Redo };"),
 
+	// These edits let each process order only its own UUIDs. Otherwise those of a node with a slow clock would still follow
+	// those of the other nodes, and of the previous test.
+	after("uuid/uuid.go", "\nimport (", `"runtime"`),
+	after("uuid/uuid.go", "v7mu.Lock()",
+		"; last := runtime.CapsizeLastUUID(); v7lastSecs, v7lastTimestamp := last.Seconds, last.Timestamp"),
+	before("uuid/uuid.go", "v7mu.Unlock()", "last.Seconds, last.Timestamp = v7lastSecs, v7lastTimestamp;"),
+	// Package json draws the wording of its errors once, so the first test would choose it for all later ones.
+	{file: "encoding/json/v2/errors.go", old: "WriteString(errorModalVerb())", new: `WriteString("cannot")`},
+
 	// These edits add steps, which are the points at which a goroutine notices that its process was paused or killed.
 	{file: "runtime/chan.go", old: "func chansend(", new: "func capsizeChansend("},
 	{file: "runtime/chan.go", old: "func chanrecv(", new: "func capsizeChanrecv("},

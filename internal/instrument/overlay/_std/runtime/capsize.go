@@ -28,6 +28,21 @@ type capsizeProcess struct {
 	paused, killed bool
 	waiting        gQueue // for the end of the pause
 	wall, mono     capsizeClock
+	lastUUID       CapsizeUUIDTime
+}
+
+// CapsizeUUIDTime is the time in the last UUID of version 7, which the next one must exceed.
+type CapsizeUUIDTime struct{ Seconds, Timestamp uint64 }
+
+// capsizeLastUUID belongs to the goroutines that are in no process.
+var capsizeLastUUID CapsizeUUIDTime
+
+// CapsizeLastUUID returns what package uuid remembers for the calling goroutine's process.
+func CapsizeLastUUID() *CapsizeUUIDTime {
+	if p := getg().capsize.current(); p != nil {
+		return &p.lastUUID
+	}
+	return &capsizeLastUUID
 }
 
 // capsizeG is what a goroutine has in addition.
