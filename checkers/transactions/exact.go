@@ -54,7 +54,11 @@ func (c *check) decide() {
 		return
 	}
 	c.proveByCycles()
-	if c.proved(model) || !c.hasSearchMemory() {
+	if c.proved(model) {
+		return
+	}
+	if !c.hasSearchMemory() {
+		c.gaveUp = true
 		return
 	}
 	history, positions := c.polygraph()
@@ -72,6 +76,8 @@ func (c *check) decide() {
 		switch result := polygraph.CheckParts(history, c.searchOptions(m)); {
 		case result.Outcome == polygraph.Legal && complete:
 			c.proven = append(c.proven, m)
+		case result.Outcome == polygraph.Undecided:
+			c.gaveUp = true
 		case result.Outcome == polygraph.Illegal:
 			c.ruleOut(models[m].forbids)
 			if model.Implies(m) {
@@ -103,12 +109,24 @@ func (c *check) proveByCycles() {
 			c.proven = append(c.proven, m)
 		}
 	}
+	// Read uncommitted forbids only cycles of writes. A read of a list that has an aborted element adds no edges to the
+	// graph, so it could hide such a cycle.
+	for k := range c.keys {
+		if c.keys[k].list && !c.lists[k].whole {
+			return
+		}
+	}
+	for _, m := range [...]Model{ReadUncommitted, StrongSessionReadUncommitted} {
+		if !c.violated(m) {
+			c.proven = append(c.proven, m)
+		}
+	}
 }
 
 // proved reports whether a proven model implies m.
 func (c *check) proved(m Model) bool {
-	if m == MonotonicAtomicView { // it forbids more than the anomalies that this package looks for
-		m = ReadAtomic
+	if m == MonotonicAtomicView { // It forbids more than the anomalies that this package reports.
+		return slices.Contains(c.proven, m) || c.proved(ReadAtomic)
 	}
 	return slices.ContainsFunc(c.proven, func(stronger Model) bool { return stronger.Implies(m) })
 }

@@ -55,8 +55,8 @@ func repeat(txns []Txn, values int64) {
 	}
 }
 
-// The brute force has no definition of the three models that are not always proven. Each of them must be valid if the
-// next stronger one holds, and may be proven only then, or for MonotonicAtomicView if ReadAtomic holds.
+// This brute force has no definition of three models, which have tests of their own. Each of them must be proven if the
+// next stronger one holds.
 var nextStronger = map[Model]Model{
 	ReadUncommitted: ReadCommitted, StrongSessionReadUncommitted: StrongSessionReadCommitted,
 	MonotonicAtomicView: SnapshotIsolation,
@@ -88,10 +88,7 @@ func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
 			}
 			if stronger, is := nextStronger[m]; is {
 				holds[m] = holds[stronger]
-				ok = result.Proven == holds[m] && (!holds[m] || result.Verdict == Valid)
-			}
-			if m == MonotonicAtomicView && result.Proven {
-				ok = holds[ReadAtomic]
+				ok = result.Proven || !holds[m]
 			}
 			explained := slices.ContainsFunc(result.Anomalies, func(a Anomaly) bool { return m.Implies(a.RulesOut) })
 			if !ok || explained != (result.Verdict == Invalid) {
@@ -142,6 +139,27 @@ func TestTheCycleSearchStandsIfTheSearchHasNoMemory(t *testing.T) {
 				t.Errorf("with %d bytes: %+v", memory, result)
 			}
 			return
+		}
+	}
+}
+
+func TestReadUncommittedIsProvenUnlessAReadMayHideACycleOfWrites(t *testing.T) {
+	for name, c := range map[string]struct {
+		text    string
+		verdict Verdict
+		proven  bool
+	}{
+		"an intermediate value":   {"1: w x 1, w x 2\n 2: r x 1", Valid, true},
+		"an intermediate element": {"1: append x 1, append x 2\n 2: r x [1]", Valid, true},
+		"a cycle of reads":        {"1: w x 1, r y 2\n 2: w y 2, r x 1", Valid, true},
+		"a cycle of writes":       {"1: append x 1, append y 1\n 2: append x 2, append y 2\n 3: r x [1 2], r y [2 1]", Invalid, false},
+		"that cycle in reads with an aborted element": {
+			"1: append x 1, append y 1\n 2: append x 2, append y 2\n 3 fail: append x 3\n 4: r x [1 2 3], r y [2 1]", Valid, false,
+		},
+	} {
+		result := Check(parse(t, c.text), Options{Model: ReadUncommitted})
+		if result.Verdict != c.verdict || result.Proven != c.proven {
+			t.Errorf("%s: %+v", name, result)
 		}
 	}
 }

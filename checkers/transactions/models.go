@@ -25,7 +25,7 @@ const (
 	// it was called.
 	StrictSerializable
 	// MonotonicAtomicView forbids what ReadCommitted forbids, and that a transaction reads a part of another one's
-	// writes and later misses another part. The latter is not checked, as in Elle.
+	// writes and later misses another part. As in Elle, the latter is not reported, but such a history is not proven.
 	MonotonicAtomicView
 	// RepeatableRead, Adya's PL-2.99: Serializable but for reads by a predicate, which this package does not have.
 	RepeatableRead

@@ -147,6 +147,9 @@ func (v *Verdict) UnmarshalText(text []byte) error {
 type Result struct {
 	Verdict Verdict `json:"verdict"`          // on Options.Model
 	Reason  string  `json:"reason,omitempty"` // why the verdict is Unknown
+	// Unfinished is true if a limit or an interruption ended the check, or one of its searches, before the model was
+	// proven or ruled out.
+	Unfinished bool `json:"unfinished,omitempty"`
 	// Proven: the verdict is Valid, and the history certainly satisfies the model. Otherwise Valid only means that no
 	// anomaly was found.
 	Proven    bool         `json:"proven,omitempty"`
@@ -249,6 +252,7 @@ type check struct {
 	found    Result
 	ruledOut []strength // what was found so far
 	proven   []Model
+	gaveUp   bool // A search has reached its limits, or had no memory to begin.
 	lists    []listOrder
 	returns  []returning // a buffer of realtimeVersions
 }
@@ -304,5 +308,6 @@ func (c *check) finish() Result {
 	case r.Reason == "":
 		r.Verdict, r.Proven = Valid, c.proved(c.options.Model)
 	}
+	r.Unfinished = r.Verdict != Invalid && !r.Proven && (c.gaveUp || c.over())
 	return r
 }

@@ -21,6 +21,9 @@ import (
 // snapshot isolation is violated, so that the result says how much of it is left.
 func (c *check) checkVisibility() {
 	model := c.options.Model
+	if model == MonotonicAtomicView {
+		c.proveMonotonicViews()
+	}
 	for _, m := range [...]Model{ReadAtomic, CausalCerone, Causal, ParallelSnapshotIsolation} {
 		isAsked := model.Implies(m) && !model.Implies(SnapshotIsolation) && !c.violated(model)
 		mayBeViolated := m != ParallelSnapshotIsolation && c.excluded(strength{snapshotCycle, models[m].forbids.order})
@@ -41,12 +44,26 @@ func (c *check) checkVisibility() {
 			c.report(CausalityViolation, m, v.explain)
 		case outcome == polygraph.Illegal:
 			c.ruleOut(models[m].forbids)
+		case outcome == polygraph.Undecided && isAsked:
+			c.gaveUp = true
 		}
 	}
 }
 
-// visibility is the check of one model. The history has none of the anomalies that read committed forbids, and the
-// reads of a transaction agree with each other.
+// proveMonotonicViews looks for an order in which no transaction misses a write of another one from which it has read
+// before. It reports no anomaly if there is none, because Elle, whose names the models have, accepts such a history.
+func (c *check) proveMonotonicViews() {
+	if c.violated(MonotonicAtomicView) || len(c.found.Unchecked) > 0 || c.over() || !c.hasSearchMemory() {
+		return
+	}
+	v := c.newVisibility(MonotonicAtomicView, maxSearchSteps+searchStepsPerTxn*int64(len(c.txns)))
+	if v.decide() == polygraph.Legal {
+		c.proven = append(c.proven, MonotonicAtomicView)
+	}
+}
+
+// visibility is the check of one model. The history has none of the anomalies that read committed forbids. Unless the
+// model is [MonotonicAtomicView], the reads of a transaction agree with each other.
 type visibility struct {
 	c     *check
 	model Model
@@ -238,25 +255,41 @@ func (v *visibility) rank(k, t int32) int {
 // findMisses finds the reads that the current order does not explain, and returns their number. For each it adds the
 // precedence that would explain it.
 func (v *visibility) findMisses() (found int) {
-	c := v.c
 	for _, t := range v.calls {
-		earliest := v.position[t] // of the writers that have replaced what t read
-		for at := c.txns[t].first; at < c.txns[t].end; at++ {
-			if v.from[at] == notRead {
-				continue
+		first, end := v.c.txns[t].first, v.c.txns[t].end
+		if v.model == MonotonicAtomicView { // A read sees only what the earlier reads of its transaction have seen.
+			for at := first + 1; at < end; at++ {
+				found += v.findMissesOf(t, at, at+1, at)
 			}
-			k := c.key[at]
-			v.reading[k] = at
-			if next := v.rank(k, v.from[at]) + 1; next < len(v.writers[k]) {
-				earliest = min(earliest, v.position[v.writers[k][next]])
-			}
-		}
-		for _, w := range v.seenBy(t, earliest) {
-			found += v.addMisses(t, w)
+		} else {
+			found += v.findMissesOf(t, first, end, end)
 		}
 		if v.fatal != nil || !v.step(1) {
 			break
 		}
+	}
+	return found
+}
+
+// findMissesOf is findMisses for the micro-operations of a transaction from first to before end. They see what those
+// before seenEnd have seen.
+func (v *visibility) findMissesOf(t, first, end, seenEnd int32) (found int) {
+	earliest := v.position[t] // of the writers that have replaced what t read
+	for at := first; at < end; at++ {
+		if v.from[at] == notRead {
+			continue
+		}
+		k := v.c.key[at]
+		v.reading[k] = at
+		if next := v.rank(k, v.from[at]) + 1; next < len(v.writers[k]) {
+			earliest = min(earliest, v.position[v.writers[k][next]])
+		}
+	}
+	for _, w := range v.seenBy(t, seenEnd, earliest) {
+		found += v.addMisses(t, w)
+	}
+	for at := first; at < end; at++ {
+		v.reading[v.c.key[at]] = none
 	}
 	return found
 }
@@ -286,9 +319,9 @@ func (v *visibility) addMisses(t, writer int32) (found int) {
 	return found
 }
 
-// seenBy returns the transactions that one sees, from a position on, until the next call. Each of them is seen through
-// transactions with later positions only.
-func (v *visibility) seenBy(t, earliest int32) []int32 {
+// seenBy returns the transactions that one sees through its micro-operations before end, from a position on. Each of
+// them is seen through transactions with later positions only. The result is valid until the next call.
+func (v *visibility) seenBy(t, end, earliest int32) []int32 {
 	c := v.c
 	v.walks++
 	v.queue = append(v.queue[:0], t)
@@ -301,10 +334,13 @@ func (v *visibility) seenBy(t, earliest int32) []int32 {
 		v.steps--
 		return isLate
 	}
-	for i := 0; i < len(v.queue) && (i == 0 || v.model != ReadAtomic); i++ {
+	for i := 0; i < len(v.queue) && (i == 0 || v.model.Implies(CausalCerone)); i++ {
 		by := v.queue[i]
+		if by != t {
+			end = c.txns[by].end
+		}
 		reach(v.session[by], by, none)
-		for at := c.txns[by].first; at < c.txns[by].end; at++ {
+		for at := c.txns[by].first; at < end; at++ {
 			switch k := c.key[at]; {
 			case v.from[at] >= 0 && c.keys[k].list:
 				for n := len(c.list(at)); n > 0 && reach(v.appenders[k][n-1], by, at); {
@@ -348,7 +384,7 @@ func (v *visibility) explain() Anomaly {
 func (v *visibility) explainMiss(e *explanation, m miss) {
 	c, reader := v.c, v.c.of[m.read]
 	clear(v.position) // the last attempt to sort may have failed, and only the links are needed
-	v.seenBy(reader, 0)
+	v.seenBy(reader, c.txns[reader].end, 0)
 	for seen := m.writer; seen != reader; seen = v.links[seen].by {
 		l := v.links[seen]
 		if l.read == none {

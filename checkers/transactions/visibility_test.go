@@ -216,3 +216,77 @@ func TestLongHistoriesOfSnapshotsAreProvenCausal(t *testing.T) {
 		}
 	}
 }
+
+// seesMonotonically reports whether each read of a transaction returns the store after some of the earlier ones, which
+// include every writer of its key that a previous read has seen.
+func seesMonotonically(txn *Txn, order []commit) bool {
+	var seen uint
+	own := Txn{Type: txn.Type}
+	for _, m := range txn.Micros {
+		if m.F != "r" {
+			own.Micros = append(own.Micros, m)
+			continue
+		}
+		upToRead := Txn{Type: txn.Type, Micros: append(slices.Clone(own.Micros), m)}
+		length := len(order)
+		for ; length >= 0; length-- {
+			if _, ok := run(&upToRead, snapshotOf(order, 1<<length-1)); ok {
+				break
+			}
+		}
+		if length < 0 {
+			return false
+		}
+		isHidden := txn.Type != OK || m.List == nil && writes(&own, m.Key) // A register shows only its last write.
+		for i, earlier := range slices.Backward(order) {
+			switch {
+			case isHidden || !writes(earlier.txn, m.Key):
+			case i < length:
+				seen |= 1 << i
+				isHidden = m.List == nil
+			case seen>>i&1 == 1:
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// hasMonotonicViews tries each order of the transactions that may follow those in order.
+func hasMonotonicViews(txns []Txn, order []commit) bool {
+	missing := false
+	for i := range txns {
+		next := commit{txn: &txns[i]}
+		if slices.Contains(order, next) || next.txn.Type == Fail {
+			continue
+		}
+		missing = missing || next.txn.Type == OK
+		if seesMonotonically(next.txn, order) && hasMonotonicViews(txns, append(order, next)) {
+			return true
+		}
+	}
+	return !missing
+}
+
+func TestMonotonicAtomicViewIsProvenAsByBruteForce(t *testing.T) {
+	onlyMonotonic, notProven := 0, 0
+	for seed := range soak.Count(t, 3000) {
+		rng := rand.New(rand.NewPCG(8, uint64(seed)))
+		txns := ofPartialViews(rng, ReadAtomic, seed%2 == 0)
+		corrupt(rng, txns)
+		separate(txns)
+		holds := hasMonotonicViews(txns, nil)
+		result := Check(txns, Options{Model: MonotonicAtomicView})
+		switch {
+		case result.Proven != holds:
+			t.Fatalf("seed %d: brute force says %v, but %+v\n%s", seed, holds, result, script(txns))
+		case holds && !visible(txns, ReadAtomic):
+			onlyMonotonic++
+		case !holds && result.Verdict == Valid:
+			notProven++
+		}
+	}
+	if onlyMonotonic == 0 || notProven == 0 {
+		t.Errorf("%d histories lack only read atomic, and %d only monotonic views", onlyMonotonic, notProven)
+	}
+}
