@@ -40,13 +40,15 @@ type Limits struct {
 	Memory uint64
 	// Dir is the run directory. If it is empty, no pictures are written.
 	Dir string
-	// RequireComplete makes a result unknown that would be valid but incomplete: see [Result.Incomplete]. It
-	// also gives Porcupine all registers of a large history instead of a sample.
+	// RequireComplete gives Porcupine, which confirms a valid result, all registers of a large history instead of a
+	// sample.
 	RequireComplete bool
+	// AllowIncomplete lets an incomplete result stay valid, which is otherwise unknown: see [Result.Incomplete].
+	AllowIncomplete bool
 }
 
 // MarkIncomplete returns a result whose checker looked only for some violations of its property. It changes only a
-// valid result.
+// valid result, which becomes unknown unless the limits allow an incomplete check.
 func (l Limits) MarkIncomplete(result Result) Result {
 	return Result(check.Limits(l).MarkIncomplete(check.Result(result)))
 }

@@ -26,8 +26,11 @@ type Result struct {
 	// Advice words Needs for a user without a system file, if the usual words do not suit one. See [Result.Needed].
 	Advice string `json:"advice,omitempty"`
 	// Incomplete is set if the checker found none of the anomalies that it knows, but has not proven the promised model.
-	// That is as much as Elle's cycle search shows.
+	// That is as much as Elle's cycle search shows, so the verdict is unknown unless [Limits.AllowIncomplete] is set.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// Unfinished is set if a limit or an interruption ended the check before it had decided. The result then does not
+	// contradict a violation that another check of the same history has found.
+	Unfinished bool `json:"unfinished,omitempty"`
 	// Beyond names the faults that excuse the violation, because they break an assumption of Raft.
 	// If it is not empty, the run is unknown instead of invalid.
 	Beyond string `json:"beyond,omitempty"`

@@ -58,6 +58,8 @@ func addPlanFlags(cmd *cobra.Command) {
 			flags.Float64(name, value, usage)
 		case bool:
 			flags.Bool(name, value, usage)
+		case *bool:
+			flags.Bool(name, false, usage)
 		case []string:
 			flags.StringSlice(name, value, usage)
 		case harness.KnownFindings:
@@ -413,6 +415,9 @@ func decode(v *viper.Viper) (harness.Plan, error) {
 	target := reflect.ValueOf(&plan).Elem()
 	for i := range target.NumField() {
 		key := plankey.OfField(target.Type().Field(i)).Name
+		if target.Field(i).Kind() == reflect.Pointer && !v.IsSet(key) {
+			continue // The default differs from every value that the flag can have.
+		}
 		raw := v.Get(key)
 		if err := parse(raw, target.Field(i).Addr().Interface()); err != nil {
 			return plan, harness.InvalidValue(key, raw, wanted(target.Field(i).Interface()))
@@ -436,6 +441,9 @@ func parse(raw, target any) (err error) {
 		*target, err = strconv.ParseFloat(text, 64)
 	case *bool:
 		*target, err = strconv.ParseBool(text)
+	case **bool:
+		*target = new(bool)
+		err = parse(raw, *target)
 	case *[]string:
 		*target, err = parseList(raw)
 	case *harness.KnownFindings:
@@ -482,7 +490,7 @@ func wanted(target any) string {
 		return "an integer"
 	case float64:
 		return "a number"
-	case bool:
+	case bool, *bool:
 		return "true or false"
 	case harness.Bytes:
 		return "a size with a unit, such as 512MiB or 2GiB"

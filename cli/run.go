@@ -116,6 +116,7 @@ draft, and pass it with --mapping.`,
 			if err != nil && memory != "" {
 				return nil, nil, harness.InvalidValue("--check-memory", memory, "a size with a unit, such as 512MiB or 2GiB")
 			}
+			options.AllowIncomplete = cmd.Flags().Changed(plankey.RequireComplete.Name) && !options.RequireComplete
 			if orders != "" {
 				if err := options.WriteOrders(cmd.Context(), path, orders); err != nil {
 					return nil, nil, err

@@ -225,20 +225,6 @@ func TestALongReadIsOneViolation(t *testing.T) {
 	checkStatuses(t, FileOptions{CheckMemory: 64 << 20}, drain, statuses{"0": StatusValid, strings.Repeat("0 ", 200_000): StatusUsage})
 }
 
-func TestAnIncompleteCheckIsMarked(t *testing.T) {
-	// An aborted read rules out read-committed, through which alone read-uncommitted is proven.
-	text := eventsOf("0 invoke txn [[:w 1 1]]", "0 % txn [[:w 1 1]]", "1 invoke txn [[:r 1 nil]]", "1 ok txn [[:r 1 1]]",
-		"2 invoke txn [[:w 2 1]]", "2 ok txn [[:w 2 1]]")
-	for outcome, want := range map[string]bool{"ok": false, "fail": true} {
-		path := fileWith(t, strings.ReplaceAll(text, "%", outcome))
-		j, _, err := FileOptions{Consistency: "read-uncommitted"}.Judge(t.Context(), path)
-		if err != nil || j.Status != StatusValid || j.Incomplete != want {
-			t.Errorf("%s: %v: %+v", outcome, err, j)
-		}
-	}
-	checkStatuses(t, FileOptions{Consistency: "read-uncommitted", RequireComplete: true}, text, statuses{"ok": StatusValid, "fail": StatusUnknown})
-}
-
 func TestAFileWithoutAVerdictSaysWhy(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                  "has no events",

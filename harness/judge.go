@@ -98,8 +98,9 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *Facts) (o verdict.Opti
 		return o, err
 	}
 	promises := p.promisesOf(facts)
+	limits := limitsOf(&p.Plan, dir)
 	o = verdict.Options{
-		Workload: workload.Checkers(limitsOf(&p.Plan, dir)), Registered: p.addedCheckers(dir),
+		Workload: workload.Checkers(limits), Registered: p.addedCheckers(dir), AllowIncomplete: limits.AllowIncomplete,
 		QuorumServes: promises.QuorumServes(), AppliedTerms: promises.AppliedTerms,
 		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
 		Traits:   p.declaredTraits(),
@@ -115,9 +116,12 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *Facts) (o verdict.Opti
 }
 
 func limitsOf(plan *Plan, dir Directory) checkers.Limits {
-	return checkers.Limits{
-		Timeout: plan.CheckTimeout, Memory: uint64(plan.CheckMemory), Dir: string(dir), RequireComplete: plan.RequireComplete,
+	limits := checkers.Limits{Timeout: plan.CheckTimeout, Memory: uint64(plan.CheckMemory), Dir: string(dir)}
+	if plan.RequireComplete != nil {
+		limits.RequireComplete = *plan.RequireComplete
+		limits.AllowIncomplete = !*plan.RequireComplete
 	}
+	return limits
 }
 
 func (r *recorded) judge(ctx context.Context) *Judgement {

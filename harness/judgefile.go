@@ -37,8 +37,9 @@ type FileOptions struct {
 	// The limits of the checkers, as in a [Plan]; 0: the default. The history itself must fit into CheckMemory, too.
 	CheckTimeout time.Duration
 	CheckMemory  Bytes
-	// RequireComplete makes the verdict unknown if the check is incomplete, as in a [Plan].
-	RequireComplete bool
+	// RequireComplete and AllowIncomplete stand for the values true and false of RequireComplete in a [Plan]. If both are
+	// set, RequireComplete wins.
+	RequireComplete, AllowIncomplete bool
 }
 
 // JudgeFile judges a history in a file, as [FileOptions.Judge] does, with a workload or without.
@@ -75,7 +76,11 @@ func (o FileOptions) judge(ctx context.Context, path string, maxEvents int) (*Ju
 // JudgeRun is [Judge] with the limits of the options instead of those of the run's plan. The plan decides the rest, so
 // other options are an error.
 func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *reports.Run, error) {
-	if o != (FileOptions{CheckTimeout: o.CheckTimeout, CheckMemory: o.CheckMemory, RequireComplete: o.RequireComplete}) {
+	onlyLimits := FileOptions{
+		CheckTimeout: o.CheckTimeout, CheckMemory: o.CheckMemory,
+		RequireComplete: o.RequireComplete, AllowIncomplete: o.AllowIncomplete,
+	}
+	if o != onlyLimits {
 		return nil, nil, InvalidValue("DIR", dir, "a history FILE with these flags; a run directory has its plan")
 	}
 	run, err := loadRun(dir)
@@ -86,11 +91,12 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 		if err := o.withLimits(&plan.Plan); err != nil {
 			return nil, nil, err
 		}
-		workload, err := plan.makeWorkload()
+		limited, err := plan.judgeOptions(dir, &run.Facts)
 		if err != nil {
 			return nil, nil, err
 		}
-		run.options.Workload = workload.Checkers(limitsOf(&plan.Plan, dir))
+		run.options.Workload = limited.Workload
+		run.options.AllowIncomplete = limited.AllowIncomplete
 	}
 	judgement, err := run.saveJudgement(ctx)
 	if err != nil {
@@ -103,7 +109,9 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 func (o FileOptions) withLimits(plan *Plan) error {
 	plan.CheckTimeout = cmp.Or(o.CheckTimeout, plan.CheckTimeout)
 	plan.CheckMemory = cmp.Or(o.CheckMemory, plan.CheckMemory)
-	plan.RequireComplete = plan.RequireComplete || o.RequireComplete
+	if o.RequireComplete || o.AllowIncomplete {
+		plan.RequireComplete = new(o.RequireComplete)
+	}
 	return plan.validateChecks()
 }
 
@@ -182,6 +190,8 @@ func (o FileOptions) command(path, workload string) string {
 	}
 	if o.RequireComplete {
 		command.WriteString(" --require-complete")
+	} else if o.AllowIncomplete {
+		command.WriteString(" --require-complete=false")
 	}
 	if o.CheckTimeout != 0 {
 		command.WriteString(" --check-timeout " + o.CheckTimeout.String())

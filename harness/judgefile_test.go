@@ -155,7 +155,7 @@ func TestWhatAHistoryDoesNotSayIsAnOption(t *testing.T) {
 			read("0") + strings.ReplaceAll(strings.ReplaceAll(put, "%", "write"), "1", "nil") + read("nil"), FileOptions{Initial: "0"}, StatusValid, StatusUnknown,
 		},
 		"an old set":        {strings.ReplaceAll(put, "%", "add") + read("[]") + read("[1]"), FileOptions{Consistency: "eventual"}, StatusValid, StatusInvalid},
-		"an old snapshot":   {read("{0 5, 1 5}") + transfer + read("{0 5, 1 5}"), FileOptions{Consistency: "serializable"}, StatusValid, StatusInvalid},
+		"an old snapshot":   {read("{0 5, 1 5}") + transfer + read("{0 5, 1 5}"), FileOptions{Consistency: "serializable"}, StatusUnknown, StatusInvalid},
 		"an overdraft":      {read("{0 0, 1 5}") + transfer + read("{0 -5, 1 10}"), FileOptions{NegativeBalances: true}, StatusValid, StatusInvalid},
 		"a missing balance": {read("{0 0, 1 5}") + transfer + read("{0 0, 1 nil}"), FileOptions{Consistency: "snapshot-isolation"}, StatusInvalid, StatusInvalid},
 	} {

@@ -115,8 +115,9 @@ type Plan struct {
 	Known        KnownFindings `yaml:"known,omitempty"`
 	// IgnoreIndexes keeps the last index and the commit index in the statuses from being used.
 	IgnoreIndexes bool `yaml:"ignore-indexes,omitempty"`
-	// RequireComplete makes a run unknown whose check is incomplete: see [Judgement.Incomplete].
-	RequireComplete bool `yaml:"require-complete"`
+	// RequireComplete is nil by default, and a run whose check is incomplete is then unknown. If it is false, such a run
+	// is valid. If it is true, such a run is unknown, and Porcupine also confirms every register instead of a sample.
+	RequireComplete *bool `yaml:"require-complete"`
 }
 
 // DefaultPlan is the plan of `checker run` without flags: five reference nodes on loopback, the register
@@ -234,6 +235,7 @@ func LoadPlan(path string) (Plan, error) {
 	}
 	if rundir.PredatesRequiredFaults(path) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)
+		plan.RequireComplete = new(false) // Its release accepted every incomplete check.
 	}
 	return plan, nil
 }

@@ -76,9 +76,13 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	c.checkCycles(ops)
 	if c.unpolled > 0 {
 		c.found.Count("messages sent at the end and not polled", c.unpolled)
-		return k.Limits.MarkIncomplete(c.found.Result())
 	}
-	return c.found.Result()
+	result := c.found.Result()
+	if c.unpolled > 0 && result.Verdict == checkers.Valid {
+		result.Summary = "no final polls show whether the last messages are lost: " + result.Summary
+		return k.Limits.MarkIncomplete(result)
+	}
+	return result
 }
 
 // operations is [histories.Operations], but keeps the output of transactions that did not succeed.

@@ -108,17 +108,20 @@ func TestEachViolationIsFoundBesideWhatIsAllowed(t *testing.T) {
 			1 send ok [["send","k",5]] [["send","k",[0,5]]]`, "early read"},
 		{`1 txn ok [["send","k",5],["poll","k",null]] [["send","k",[0,5]],["poll","k",[0,5]]]`, "precommitted read"},
 	} {
-		result := Checker{}.Check(t.Context(), &checkers.Run{History: historyOf(t, c.text)})
+		result := lenient.Check(t.Context(), &checkers.Run{History: historyOf(t, c.text)})
 		evidence := checkers.Find[*checkers.FindingsEvidence](result)
 		if (result.Verdict == checkers.Valid) != (c.kind == "") || c.kind != "" && evidence.Counts[c.kind] == 0 {
 			t.Errorf("%s\nwant %q: %s: %s", c.text, c.kind, result.Verdict, result.Summary)
 		}
 	}
 	unpolled := &checkers.Run{History: historyOf(t, two+"*2 poll ok "+end)}
-	if result := (Checker{Limits: checkers.Limits{RequireComplete: true}}).Check(t.Context(), unpolled); result.Verdict != checkers.Unknown {
-		t.Errorf("of a message that may be lost, if the check must be complete: %s", result.Verdict)
+	if result := (Checker{}).Check(t.Context(), unpolled); result.Verdict != checkers.Unknown || !result.Incomplete {
+		t.Errorf("of a message that may be lost: %s", result.Verdict)
 	}
 	if result := (Checker{}).Check(t.Context(), &checkers.Run{}); result.Verdict != checkers.Unknown {
 		t.Errorf("of nothing: %s", result.Verdict)
 	}
 }
+
+// lenient accepts a history whose last messages were never polled, so that a test needs no final polls.
+var lenient = Checker{Limits: checkers.Limits{AllowIncomplete: true}}

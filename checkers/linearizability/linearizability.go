@@ -131,6 +131,7 @@ func result(e *checkers.LinearizabilityEvidence, informative int) checkers.Resul
 		}
 	case len(e.Undecided) > 0:
 		result.Verdict = checkers.Unknown
+		result.Unfinished = true
 		result.Summary = fmt.Sprintf("%d of %s could not be decided: %s",
 			len(e.Undecided), words.Plural(e.Keys, "key"), undecided(e.Undecided))
 	case e.Operations == 0 && informative == 0:

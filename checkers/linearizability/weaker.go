@@ -174,6 +174,7 @@ func (c *Checker) byPromise(
 	if len(e.Violations) > 0 {
 		strict = "though not linearizable: " + e.Violations[0].Explanation
 	}
+	result.Unfinished = promised.outcome == search.Unknown
 	switch promised.outcome {
 	case search.Linearizable:
 		result.Verdict, result.Summary = checkers.Valid, c.claim(e)+"; "+strict

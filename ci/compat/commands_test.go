@@ -91,7 +91,7 @@ func acceptedFlagsOfRun(t *testing.T, command string) (lines []string) {
 	argv := append(strings.Fields(command), "--help")
 	for field := range reflect.TypeFor[harness.Plan]().Fields() {
 		flag, _, _ := strings.Cut("--"+field.Tag.Get("yaml"), ",")
-		if field.Type.Kind() == reflect.Bool {
+		if field.Type.Kind() == reflect.Bool || field.Type == reflect.TypeFor[*bool]() {
 			argv, lines = append(argv, flag), append(lines, command+" "+flag)
 		} else {
 			argv, lines = append(argv, flag+"=0"), append(lines, command+" "+flag+" VALUE")

@@ -61,7 +61,6 @@ var harmlessVerdictChanges = map[string]string{
 	"internal/run/verdict.waiveNeeds":                        "it leaves every result alone that may be a violation",
 	"internal/run/verdict.injections.Check":                  "this checker has no findings",
 	"internal/run/plainlock.Holders.Check":                   "it only skips a check that had no grant to judge",
-	"internal/foreign/historyfile.wholeLogs.Check":           "only a valid result is incomplete",
 	"internal/foreign/stores.etcdWatches.Check":              "it only changes a valid result",
 	"workloads/ranges.progress.judge":                        "it only changes a valid result",
 	"internal/foreign/stores.etcdRequests.agreesWithWatches": "it sets no verdict of a result",

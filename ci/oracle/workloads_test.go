@@ -70,7 +70,8 @@ func (w *workload) checkers(t *testing.T) []checkers.Checker {
 			t.Fatal(err)
 		}
 	}
-	all := built.Checkers(checkers.Limits{})
+	// The oracles say only whether a history has a violation, and the histories of kafka have no final polls.
+	all := built.Checkers(checkers.Limits{AllowIncomplete: w.name == "kafka"})
 	if w.name == "lock" && w.lock.IsStated {
 		all = append(all, plainlock.Holders{Lease: w.lock.Lease})
 	}

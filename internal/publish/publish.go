@@ -95,10 +95,10 @@ func PlanFields(plan any) []reports.Field {
 	var fields []reports.Field
 	for field, value := range reflect.ValueOf(plan).Fields() {
 		key, optional := strings.CutSuffix(field.Tag.Get("yaml"), ",omitempty")
-		if optional && value.IsZero() {
+		if (optional || value.Kind() == reflect.Pointer) && value.IsZero() {
 			continue
 		}
-		text := fmt.Sprint(value.Interface())
+		text := fmt.Sprint(reflect.Indirect(value).Interface())
 		if list, ok := value.Interface().([]string); ok {
 			text = strings.Join(list, ",")
 		}

@@ -30,8 +30,8 @@ type Imported struct {
 	snapshots  bool   // a read may return an old snapshot
 }
 
-// Promise sets the consistency model. Below strict serializability, only the balances of each read are checked, as by
-// Jepsen.
+// Promise sets the consistency model. Below strict serializability, only the balances of a single read can be a
+// violation, as in Jepsen.
 func (i *Imported) Promise(model consistency.Model) error {
 	switch {
 	case model == consistency.StrictSerializable || model == consistency.Linearizable:
@@ -48,9 +48,6 @@ func (i *Imported) Promise(model consistency.Model) error {
 // Checkers returns the checkers.
 func (i *Imported) Checkers(limits checkers.Limits) []checkers.Checker {
 	total := &steady{i.Overdrafts, i.Total}
-	if i.snapshots {
-		return []checkers.Checker{onlyTotals{total, limits}}
-	}
 	events := i.Events
 	ended := make(map[string]int) // by key: the end of the first read
 	for _, e := range events {
@@ -62,11 +59,13 @@ func (i *Imported) Checkers(limits checkers.Limits) []checkers.Checker {
 		first, known := ended[op.Key]
 		return op.F == Read && known && op.Invoked > first // the first read sets the balances
 	}
-	return []checkers.Checker{
-		&linearizability.Checker{
-			Model: unknownBank(i.Overdrafts), Sums: numbers(nil, !i.Overdrafts), Reads: reads, Limits: limits,
-		}, total,
+	strict := &linearizability.Checker{
+		Model: unknownBank(i.Overdrafts), Sums: numbers(nil, !i.Overdrafts), Reads: reads, Limits: limits,
 	}
+	if i.snapshots {
+		return []checkers.Checker{onlyTotals{total, strict}}
+	}
+	return []checkers.Checker{strict, total}
 }
 
 // unknownBank is the model of a bank with the balances of the first read. A state is a list of balances
@@ -124,15 +123,27 @@ func trimmed(balances []int64) []int64 {
 	return append(make([]int64, 0, n), balances[:n]...)
 }
 
-// onlyTotals is the checker of the totals where no other one looks for an order of the transfers.
+// onlyTotals is the checker of a bank that need not be linearizable. There is no search for an order of the transfers
+// that a weaker model allows, so only a linearizable history is proven to satisfy that model.
 type onlyTotals struct {
 	*steady
-	limits checkers.Limits
+	strict *linearizability.Checker
 }
 
-// Check marks a valid result as incomplete.
+// Check marks a result with constant totals as incomplete, unless the history is linearizable.
 func (o onlyTotals) Check(ctx context.Context, run *checkers.Run) checkers.Result {
-	return o.limits.MarkIncomplete(o.steady.Check(ctx, run))
+	result := o.steady.Check(ctx, run)
+	if result.Verdict != checkers.Valid {
+		return result
+	}
+	strict := o.strict.Check(ctx, run)
+	if strict.Verdict == checkers.Valid {
+		return result
+	}
+	result.Unfinished = strict.Unfinished
+	result.Summary = "the totals are constant, but no order of the transfers was found that explains the balances, and " +
+		"only a linearizable one is searched for: " + result.Summary
+	return o.strict.Limits.MarkIncomplete(result)
 }
 
 // steady checks that all reads of a bank have the same total.

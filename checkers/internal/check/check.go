@@ -99,18 +99,19 @@ type Limits struct {
 	Memory          uint64
 	Dir             string
 	RequireComplete bool
+	AllowIncomplete bool
 }
 
 // MarkIncomplete returns a result whose checker looked only for some violations of its property. It changes only a
-// valid result.
+// valid result, which becomes unknown unless the limits allow an incomplete check.
 func (l Limits) MarkIncomplete(result Result) Result {
 	if result.Verdict != Valid {
 		return result
 	}
 	result.Incomplete = true
-	if l.RequireComplete {
+	if !l.AllowIncomplete {
 		result.Verdict = Unknown
-		result.Summary = "the check is incomplete, but a complete one is required: " + result.Summary
+		result.Summary = "the check is incomplete: " + result.Summary
 	}
 	return result
 }
@@ -134,6 +135,7 @@ type Result struct {
 	Needs      Need          `json:"needs,omitempty"`
 	Advice     string        `json:"advice,omitempty"`
 	Incomplete bool          `json:"incomplete,omitempty"`
+	Unfinished bool          `json:"unfinished,omitempty"`
 	Beyond     string        `json:"beyond,omitempty"`
 	Defect     string        `json:"defect,omitempty"`
 	Timed      bool          `json:"timed,omitempty"`

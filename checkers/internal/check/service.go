@@ -124,7 +124,7 @@ func JudgeServing(e *ServingEvidence, nodes int) Result {
 		return Skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
 	default:
 		return Skipped(NeedLongerFaults, fmt.Sprintf("while faults were active, no connected quorum stayed undisturbed "+
-			"for longer than the limit, %s (at most %s; the quorum is one of all nodes, even after a removal)", e.Bound,
+			"for longer than the limit, %s (at most %s)", e.Bound,
 			SecondsAtMost(e.Longest)), e)
 	}
 	return result

@@ -29,6 +29,9 @@ func JudgeAll(ctx context.Context, run *check.Run, all []check.Checker) []check.
 		nameGroup(run, &result)
 		result.Checker, result.Took = checker.Name(), time.Since(start)
 		result.Skip = result.Skipped()
+		if ctx.Err() != nil && result.Verdict == check.Unknown {
+			result.Unfinished = true
+		}
 		if timed, ok := checker.(interface{ Timed() bool }); ok {
 			result.Timed = timed.Timed()
 		}

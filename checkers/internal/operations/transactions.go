@@ -75,7 +75,8 @@ func (t *Transactions) judge(
 	})
 	switch {
 	case ended != "":
-		return check.Result{Verdict: check.Unknown, Summary: ended + " before all transactions were read"}, nil
+		summary := ended + " before all transactions were read"
+		return check.Result{Verdict: check.Unknown, Summary: summary, Unfinished: true}, nil
 	case err != nil:
 		return check.Result{}, err
 	case read.invalid != "":
@@ -190,6 +191,7 @@ func (t *Transactions) result(
 		}
 	}
 	result := found.Result()
+	result.Unfinished = checked.Unfinished
 	evidence := check.Find[*check.FindingsEvidence](result)
 	if checked.Verdict != transactions.Unknown {
 		for _, m := range transactions.Models() {

@@ -25,7 +25,7 @@ func writesAndReads(n int) (events []histories.Event) {
 }
 
 func TestASummaryNamesOnlyAProvenModel(t *testing.T) {
-	checker := &Transactions{Model: transactions.Serializable}
+	checker := &Transactions{Model: transactions.Serializable, Limits: check.Limits{AllowIncomplete: true}}
 	if r := checker.Check(t.Context(), &check.Run{History: writesAndReads(3)}); !strings.HasSuffix(r.Summary, "are serializable") {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
@@ -35,8 +35,8 @@ func TestASummaryNamesOnlyAProvenModel(t *testing.T) {
 	}
 }
 
-func TestOnlyAProofIsValidIfACompleteCheckIsRequired(t *testing.T) {
-	checker := &Transactions{Limits: check.Limits{RequireComplete: true}}
+func TestOnlyAProofIsValidByDefault(t *testing.T) {
+	checker := new(Transactions)
 	for proven, want := range map[bool]check.Verdict{true: check.Valid, false: check.Unknown} {
 		r := checker.result(&check.Run{}, nil, true, transactions.Result{Verdict: transactions.Valid, Txns: 3, Proven: proven})
 		if r.Verdict != want || r.Incomplete == proven {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/checkers/kafka"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/histories/files"
@@ -264,7 +265,7 @@ func (h *History) checkersOf(workload string) ([]checkers.Checker, error) {
 		}
 	case "kafka":
 		if h.foreign {
-			return []checkers.Checker{wholeLogs{}}, o.Promise(nil, workload)
+			return []checkers.Checker{kafka.Checker{Limits: o.Limits}}, o.Promise(nil, workload)
 		}
 	case multiRegister:
 		if o.Consistency == "" || o.Consistency == string(consistency.StrictSerializable) {

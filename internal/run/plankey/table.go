@@ -83,7 +83,7 @@ var (
 	ValueSize = add("value-size", ClientGroup, everywhere|Searched,
 		"register workloads: size of the largest values, such as 64KiB; 0B for small integers")
 	Preload = add("preload", ClientGroup, onlyReal|ExcludesScripts|Searched,
-		"amount of data to write before the test, such as 200MiB; a sample of it is read at the end")
+		"amount of data to write before the test, such as 200MiB; all of it is read at the end")
 	Deletes = add("deletes", ClientGroup, everywhere, "register workloads: delete keys too")
 	Idle    = add("idle", ClientGroup, everywhere,
 		"all clients pause from time to time, for at most this long; 0 for no pauses")
@@ -143,6 +143,6 @@ var (
 		"in virtual time, let hashicorp/raft or dragonboat take a snapshot after this many entries, and compare the state "+
 			"machines; by default a search sets this in most tests")
 	RequireComplete = add("require-complete", CheckGroup, everywhere,
-		"make the verdict unknown if no anomaly was found in transactions, but their model is not proven; "+
-			"also let Porcupine confirm all keys of a large history")
+		"let Porcupine confirm all keys of a large history; --require-complete=false instead accepts a check that has "+
+			"found no violation but has not proven the model, which is otherwise unknown")
 )

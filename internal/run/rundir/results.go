@@ -2,6 +2,7 @@ package rundir
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories/reading"
@@ -87,6 +88,11 @@ type Judgement struct {
 	Features Features `json:"features,omitempty"`
 	// Reading says how a history in a file was read; nil for a run.
 	Reading *reading.Report `json:"reading,omitempty"`
+}
+
+// Unfinished reports whether a limit or an interruption has ended one of the checks before it had decided.
+func (j *Judgement) Unfinished() bool {
+	return slices.ContainsFunc(j.Results, func(r checkers.Result) bool { return r.Unfinished })
 }
 
 // Warning is something alarming that proves no violation. A search shows only a few of each kind.

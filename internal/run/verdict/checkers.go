@@ -40,6 +40,8 @@ type Options struct {
 	MinOK                 int
 	Declared              Declared
 	Known                 known.List
+	// AllowIncomplete is true if the user accepts an incomplete check as valid.
+	AllowIncomplete bool
 	// HasSystemFile is true if the user can list known findings, so that the verdict says how.
 	HasSystemFile bool
 	// Advice says how a user without one provides what checkers need, if there is a way.

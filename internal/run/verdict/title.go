@@ -100,6 +100,9 @@ func onlyVoterAt(t *timeline.Timeline, at time.Duration) (voter string, lastChan
 }
 
 func undecidedTitle(result *checkers.Result) string {
+	if result.Incomplete {
+		return "No violation was found, but the check is incomplete"
+	}
 	switch result.Checker {
 	case new(checkers.Faults).Name(), new(checkers.Coverage).Name():
 		return "The faults did not take effect as planned"

@@ -45,6 +45,11 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	evidence.Known = o.Known.Has
 	j := &rundir.Judgement{Results: judgeWithDoubts(ctx, timed, Checkers(run, o))}
 	familiar := separateKnown(ctx, j.Results, timed, o)
+	for i, result := range j.Results {
+		if result.Incomplete { // The checker of a user may have set the field without asking its limits.
+			j.Results[i] = checkers.Limits{AllowIncomplete: o.AllowIncomplete}.MarkIncomplete(result)
+		}
+	}
 	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
@@ -121,12 +126,7 @@ func Conclude(j *rundir.Judgement) {
 	j.Status = statusOf(checkers.Overall(j.Results), len(j.Failures) > 0)
 	j.Verdict = j.Status.String()
 	j.Incomplete = slices.ContainsFunc(j.Results, func(r checkers.Result) bool { return r.Incomplete })
-	if j.Incomplete && j.Status == rundir.StatusValid {
-		const caveat = "the check is incomplete, so the promised model is not proven; with --require-complete the " +
-			"verdict is unknown"
-		j.Notes = append(j.Notes, caveat)
-		j.Caveats = append(j.Caveats, caveat)
-	}
+	noteIncomplete(j)
 	if note := UncheckedNote(lists.Filter(j.Results, lacksUserInput)); note != "" && j.Status == rundir.StatusValid {
 		j.Notes = append(j.Notes, note)
 	}
@@ -139,6 +139,21 @@ func Conclude(j *rundir.Judgement) {
 		j.Headline = preloadTitle + ": " + j.Failures[0].Text
 	default:
 		j.Headline = "The harness failed, so there is no verdict on the system: " + j.Failures[0].Text
+	}
+}
+
+// noteIncomplete says which setting has decided the verdict of an incomplete check.
+func noteIncomplete(j *rundir.Judgement) {
+	isProven := func(r checkers.Result) bool { return !r.Incomplete }
+	switch {
+	case !j.Incomplete:
+	case j.Status == rundir.StatusValid:
+		const caveat = "the check is incomplete, so the promised model is not proven; the verdict is valid only because " +
+			"require-complete is false"
+		j.Notes = append(j.Notes, caveat)
+		j.Caveats = append(j.Caveats, caveat)
+	case j.Status == rundir.StatusUnknown && checkers.Overall(lists.Filter(j.Results, isProven)) == checkers.Valid:
+		j.Notes = append(j.Notes, "no violation was found; to accept that without a proof, pass --require-complete=false")
 	}
 }
 
@@ -234,12 +249,14 @@ func Unchecked(results []checkers.Result, reasonOf func(checkers.Result) string)
 }
 
 // isRefuted reports whether the check of the complete history contradicts an alarm of the live check. It need not
-// confirm the alarm if a fault that a correct system may not survive began afterwards, because it takes that fault into
-// account.
+// confirm the alarm if it did not finish, or if a fault that a correct system may not survive began afterwards, because
+// it takes that fault into account.
 func isRefuted(alarm *checkers.Alarm, results []checkers.Result, broken []checkers.BrokenAssumption) bool {
-	confirms := func(r checkers.Result) bool { return r.Checker == alarm.Checker && r.Verdict == checkers.Invalid }
+	mayAgree := func(r checkers.Result) bool {
+		return r.Checker == alarm.Checker && (r.Verdict == checkers.Invalid || r.Unfinished)
+	}
 	isLater := func(b checkers.BrokenAssumption) bool { return b.At >= alarm.At }
-	return !slices.ContainsFunc(results, confirms) && !slices.ContainsFunc(broken, isLater)
+	return !slices.ContainsFunc(results, mayAgree) && !slices.ContainsFunc(broken, isLater)
 }
 
 // describeLosses replaces the reason of each loss with that of its problem, which also has the state of the host, for
