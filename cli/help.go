@@ -119,7 +119,12 @@ func describeFlags(flags []*pflag.Flag, width int) string {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	set.SortFlags = false
 	for _, flag := range flags {
-		set.AddFlag(flag)
+		shown := *flag
+		if flag.Value.Type() == "bool" {
+			// Without the method IsBoolFlag, the library does not append "[=true|false]" to the name of every switch.
+			shown.Value = struct{ pflag.Value }{flag.Value}
+		}
+		set.AddFlag(&shown)
 	}
 	return set.FlagUsagesWrapped(width)
 }
