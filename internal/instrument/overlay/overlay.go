@@ -27,7 +27,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -41,19 +40,6 @@ type edit struct {
 	file, old, new string
 	// times is how often old must occur in the file. Zero means once.
 	times int
-	// release limits the edit to one release of Go, such as go1.26. If it is empty, the edit applies to all releases.
-	release string
-}
-
-// editsFor returns the edits that apply to a release of Go.
-func editsFor(release string) []edit {
-	return lists.Filter(edits, func(e edit) bool { return e.release == "" || e.release == release })
-}
-
-// only limits an edit to one release.
-func only(release string, e edit) edit {
-	e.release = release
-	return e
 }
 
 // anyNumber is the value of edit.times that accepts one or more occurrences.
@@ -64,7 +50,7 @@ func after(file, anchor, code string) edit  { return edit{file: file, old: ancho
 
 // Overlay is a set of files that replace or extend the standard library of a toolchain.
 type Overlay struct {
-	// Version is the version of the toolchain, such as go1.26.8.
+	// Version is the version of the toolchain, such as go1.27.5.
 	Version string
 
 	toolchain *toolchain
@@ -108,13 +94,12 @@ func Generate(ctx context.Context, dir string) (*Overlay, error) {
 
 // edited returns the files of the overlay by their path in the standard library.
 func edited(source fs.FS, goVersion string) (map[string][]byte, error) {
-	releases := lists.Map(tested, releaseOf)
-	release := releaseOf(goVersion)
-	if !slices.Contains(releases, release) {
-		return nil, fmt.Errorf("the hooks for virtual time support %s, not %s", lists.And(releases), goVersion)
+	release := releaseOf(tested)
+	if releaseOf(goVersion) != release {
+		return nil, fmt.Errorf("the hooks for virtual time support %s, not %s", release, goVersion)
 	}
 	texts := make(map[string][]byte)
-	for _, e := range editsFor(release) {
+	for _, e := range edits {
 		text, read := texts[e.file]
 		if !read {
 			text, _ = fs.ReadFile(source, e.file) // If the file is missing, the edit does not fit.

@@ -35,7 +35,7 @@ func ownCache(t *testing.T) {
 func TestFilesAreStableAndKeepTheirLines(t *testing.T) {
 	ownCache(t)
 	o := generate(t)
-	for _, e := range editsFor(releaseOf(o.Version)) {
+	for _, e := range edits {
 		installed := filepath.Join(o.root, "src", e.file)
 		original, err := os.ReadFile(installed)
 		if err != nil {
@@ -60,9 +60,10 @@ func TestFilesAreStableAndKeepTheirLines(t *testing.T) {
 
 func TestAnUnsupportedGoIsNamedInOneSentence(t *testing.T) {
 	for version, want := range map[string]string{
-		"go1.28.0":            "the hooks for virtual time support go1.26 and go1.27, not go1.28.0",
+		"go1.28.0":            "the hooks for virtual time support go1.27, not go1.28.0",
+		"go1.26.8":            "support go1.27, not go1.26.8",
 		"devel go1.28-abcdef": "not devel go1.28-abcdef",
-		"go1.26.9 X:jsonv2":   "do not support this go1.26.9 X:jsonv2, whose runtime/runtime2.go is not that of go1.26",
+		"go1.27.9 X:simd":     "do not support this go1.27.9 X:simd, whose runtime/runtime2.go is not that of go1.27",
 	} {
 		changed := fstest.MapFS{"runtime/runtime2.go": {Data: []byte("package runtime")}}
 		if _, err := edited(changed, version); err == nil || !strings.HasSuffix(err.Error(), want) {
@@ -81,11 +82,11 @@ func TestOnlyABuildForADebuggerKeepsTheStandardLibraryOptimized(t *testing.T) {
 }
 
 // otherGo is a script that imitates the go command of another release. It describes the real toolchain if GOTOOLCHAIN
-// names a tested release.
+// names the tested one.
 const otherGo = `#!/bin/sh
 case "$1 $GOTOOLCHAIN" in
 "list "*) echo "$REQUIRED" ;;
-"env go1.2"[67].*)
+"env go1.27."*)
 	[ -z "$OFFLINE" ] || { echo "download failed" >&2; exit 1; }
 	echo "{\"GOROOT\": \"$REAL_ROOT\", \"GOVERSION\": \"$REAL_VERSION\", \"GOTOOLCHAIN\": \"$GOTOOLCHAIN\"}" ;;
 *) echo "{\"GOVERSION\": \"$INSTALLED\", \"GOTOOLCHAIN\": \"$GOTOOLCHAIN\"}" ;;
@@ -103,13 +104,13 @@ func TestAnotherReleaseOfGoSelectsAToolchainOrSaysWhatToSet(t *testing.T) {
 	t.Setenv("REAL_ROOT", real.GOROOT)
 	t.Setenv("REAL_VERSION", real.GOVERSION)
 	for _, c := range []struct{ installed, required, policy, offline, selects, advice string }{
-		{installed: "go1.25.3", required: "go1.24", policy: "auto", selects: "go1.26.8"},
+		{installed: "go1.26.8", required: "go1.24", policy: "auto", selects: "go1.27.5"},
 		{installed: "go1.28.1", required: "go1.26.0", policy: "auto", selects: "go1.27.5"},
 		{installed: "devel go1.29-abc", required: "go", policy: "auto", selects: "go1.27.5"},
 		// This release is supported, but the edits do not fit the runtime of this version.
-		{installed: "go1.26.99", required: "go1.26.99", policy: "auto", selects: "go1.27.5"},
+		{installed: "go1.27.99", required: "go1.27.0", policy: "auto", selects: "go1.27.5"},
 		{installed: "go1.28.1", required: "go1.28", policy: "auto", advice: "requires go1.28: lower the go line"},
-		{installed: "go1.25.3", required: "go1.24", policy: "local", advice: "set GOTOOLCHAIN=go1.26.8"},
+		{installed: "go1.25.3", required: "go1.24", policy: "local", advice: "set GOTOOLCHAIN=go1.27.5"},
 		{installed: "go1.28.1", required: "go1.24", policy: "auto", offline: "yes", advice: "download failed"},
 	} {
 		t.Setenv("INSTALLED", c.installed)
@@ -123,28 +124,6 @@ func TestAnotherReleaseOfGoSelectsAToolchainOrSaysWhatToSet(t *testing.T) {
 		case err == nil && (!slices.Equal(o.ListEnv(), []string{"GOTOOLCHAIN=" + c.selects}) || o.OwnRoot() == ""):
 			t.Errorf("%+v: %q in %q", c, o.ListEnv(), o.OwnRoot())
 		}
-	}
-}
-
-// This test runs only at night, because it downloads each toolchain and compiles its standard library.
-func TestTheHooksWorkWithEachTestedToolchain(t *testing.T) {
-	testenv.Nightly(t)
-	for _, name := range tested {
-		t.Run(name, func(t *testing.T) {
-			t.Setenv("GOTOOLCHAIN", name)
-			o := generate(t)
-			packages := []string{"build"}
-			for _, e := range editsFor(releaseOf(o.Version)) {
-				packages = append(packages, path.Dir(e.file))
-			}
-			if err := o.Go(t.Context(), Command{Args: packages}); err != nil || o.Version != name {
-				t.Fatalf("%s: %v", o.Version, err)
-			}
-			hooked := Command{Args: []string{"test", "-vet=off", "-count=1", "-run=^TestHooked", "../hooks"}}
-			if err := o.Go(t.Context(), hooked); err != nil {
-				t.Error(err)
-			}
-		})
 	}
 }
 

@@ -9,14 +9,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-
-	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// tested lists one toolchain for each release of Go that the edits support, with the oldest first.
-var tested = []string{"go1.26.8", "go1.27.5"}
+// tested is the toolchain with which the edits were tested. They support only its release of Go.
+const tested = "go1.27.5"
 
 // toolchain is an installation of Go, as go env describes it.
 type toolchain struct {
@@ -29,7 +26,7 @@ type toolchain struct {
 }
 
 // findToolchain returns the toolchain that the go command uses in a directory. If the edits do not fit that one, it
-// returns the nearest one that was tested, which the go command may have to download.
+// returns the one that was tested, which the go command may have to download.
 func findToolchain(ctx context.Context, dir string) (*toolchain, error) {
 	usual, err := describeToolchain(ctx, dir)
 	if err != nil {
@@ -39,26 +36,23 @@ func findToolchain(ctx context.Context, dir string) (*toolchain, error) {
 	if unsupported == nil {
 		return usual, nil
 	}
-	required := requiredVersion(ctx, dir)
-	name, found := nearest(releaseOf(usual.GOVERSION), required)
-	if !found {
-		newest := tested[len(tested)-1]
+	if required := requiredVersion(ctx, dir); version.Compare(required, tested) > 0 {
 		return nil, fmt.Errorf("%w, and the module requires %s: lower the go line of its go.mod, and set GOTOOLCHAIN=%s",
-			unsupported, required, newest)
+			unsupported, required, tested)
 	}
-	if name == versionOf(usual.GOVERSION) {
-		return nil, fmt.Errorf("%w: install an unchanged %s", unsupported, name)
+	if versionOf(usual.GOVERSION) == tested {
+		return nil, fmt.Errorf("%w: install an unchanged %s", unsupported, tested)
 	}
 	if usual.GOTOOLCHAIN == "local" || strings.HasSuffix(usual.GOTOOLCHAIN, "path") {
 		return nil, fmt.Errorf("%w, and GOTOOLCHAIN=%s forbids a download: set GOTOOLCHAIN=%s",
-			unsupported, usual.GOTOOLCHAIN, name)
+			unsupported, usual.GOTOOLCHAIN, tested)
 	}
-	other, err := describeToolchain(ctx, dir, "GOTOOLCHAIN="+name)
+	other, err := describeToolchain(ctx, dir, "GOTOOLCHAIN="+tested)
 	if err == nil {
 		err = other.edit()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: install %s, because GOTOOLCHAIN=%[2]s has failed: %w", unsupported, name, err)
+		return nil, fmt.Errorf("%w: install %s, because GOTOOLCHAIN=%[2]s has failed: %w", unsupported, tested, err)
 	}
 	other.selected = true
 	return other, nil
@@ -93,28 +87,14 @@ func requiredVersion(ctx context.Context, dir string) (required string) {
 	return required
 }
 
-// nearest returns the tested toolchain that is closest to release and not older than required.
-func nearest(release, required string) (name string, found bool) {
-	allowed := lists.Filter(tested, func(name string) bool { return version.Compare(name, required) >= 0 })
-	if len(allowed) == 0 {
-		return "", false
-	}
-	at := slices.IndexFunc(allowed, func(name string) bool { return version.Compare(name, release) >= 0 })
-	// A development toolchain has no release, and counts as newer than all tested ones.
-	if at < 0 || release == "" {
-		at = len(allowed) - 1
-	}
-	return allowed[at], true
-}
-
-// versionOf returns go1.26.8 for a GOVERSION such as "go1.26.8 X:jsonv2" or "go1.26.8-vendor".
+// versionOf returns go1.27.5 for a GOVERSION such as "go1.27.5 X:simd" or "go1.27.5-vendor".
 func versionOf(goVersion string) string {
 	name, _, _ := strings.Cut(goVersion, " ")
 	name, _, _ = strings.Cut(name, "-")
 	return name
 }
 
-// releaseOf returns the release to which a GOVERSION belongs, such as go1.26 for go1.26.8.
+// releaseOf returns the release to which a GOVERSION belongs, such as go1.27 for go1.27.5.
 func releaseOf(goVersion string) string { return version.Lang(versionOf(goVersion)) }
 
 // goOutput runs the go command with additional environment variables, and returns its output. If the command fails, the

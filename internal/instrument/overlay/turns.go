@@ -34,18 +34,18 @@ var turnEdits = []edit{
 	first("runtime/rand.go", "legacy_fastrand() uint32", "return uint32(capsizeRand())"),
 	first("runtime/rand.go", "legacy_fastrandn(n uint32) uint32", "return uint32(capsizeRand() >> 32 * uint64(n) >> 32)"),
 	first("runtime/rand.go", "legacy_fastrand64() uint64", "return capsizeRand()"),
-	only("go1.26", constantHashKeys("runtime/alg.go")),
-	only("go1.27", constantHashKeys("internal/runtime/maps/runtime_alg.go")),
-	only("go1.26", streamIn("hash/maphash/maphash_runtime.go")),
-	only("go1.27", streamIn("hash/maphash/maphash.go")),
+	// The hash function gets constant keys, so that a map has the same order in every process.
+	{file: "internal/runtime/maps/runtime_alg.go", old: "bootstrapRand()", times: 2,
+		new: "uint64(i+1) * 0x9e3779b97f4a7c15"},
+	streamIn("hash/maphash/maphash.go"),
 	streamIn("math/rand/rand.go"), streamIn("math/rand/v2/rand.go"), streamIn("net/dnsclient.go"),
 	{file: "os/tempfile.go", old: "runtime_rand runtime.rand\n", new: "runtime_rand runtime.capsizeNameRand\n"},
 	first("crypto/internal/sysrand/rand.go", "Read(b []byte)", "if runtime.CapsizeRandom(b) { return }"),
 	after("crypto/internal/sysrand/rand.go", "\nimport (", `"runtime"`),
 
 	// These edits keep the addresses in the keys of a map from affecting its order (see _std/runtime/capsize_maps.go).
-	hashIn("map.go"), hashIn("table.go"), hashIn("runtime.go"), only("go1.26", hashIn("runtime_fast64.go")),
-	only("go1.27", rehash("key", 2)), only("go1.27", rehash("uint64((uintptr)(key))", 1)),
+	hashIn("map.go"), hashIn("table.go"), hashIn("runtime.go"),
+	rehash("key", 2), rehash("uint64((uintptr)(key))", 1),
 	{file: "internal/sync/hashtriemap.go", old: "ht.keyHash = mapType.Hasher",
 		new: "ht.keyHash = func(key unsafe.Pointer, seed uintptr) uintptr { return maps.CapsizeHash(mapType, key, seed) }"},
 	after("internal/sync/hashtriemap.go", "\nimport (", `"internal/runtime/maps"`),
@@ -62,11 +62,6 @@ func rehash(key string, times int) edit {
 		"; hash = capsizeRehash(typ, "+key+", m.seed, hash)")
 	e.times = times
 	return e
-}
-
-// constantHashKeys replaces the random keys of the hash function, so that a map has the same order in every process.
-func constantHashKeys(file string) edit {
-	return edit{file: file, old: "bootstrapRand()", new: "uint64(i+1) * 0x9e3779b97f4a7c15", times: 2}
 }
 
 // streamIn makes a file take its random numbers from the seeded generator.

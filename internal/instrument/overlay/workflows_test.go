@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestTheWorkflowsUseTheTestedToolchains(t *testing.T) {
+func TestTheWorkflowsUseTheTestedToolchain(t *testing.T) {
 	paths, _ := filepath.Glob("../../../.github/workflows/*.yml")
 	var used []string
 	for _, path := range paths {
@@ -22,7 +22,7 @@ func TestTheWorkflowsUseTheTestedToolchains(t *testing.T) {
 		}
 	}
 	slices.Sort(used)
-	if used = slices.Compact(used); !slices.Equal(used, tested) {
+	if used = slices.Compact(used); !slices.Equal(used, []string{tested}) {
 		t.Errorf("the workflows use %q, want %q", used, tested)
 	}
 }
