@@ -28,8 +28,8 @@ jobs:
       SHARD: ${{ matrix.part }}/${{ strategy.job-total }}
       RUNS: runs
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
     - name: Install the systems under test
       run: |
@@ -37,7 +37,7 @@ jobs:
         sudo apt-get install -y -qq --no-install-recommends etcd-server redis-server openvswitch-common
 
     # The results of earlier nightly runs, for comparison.
-    - uses: actions/cache/restore@v5
+    - uses: actions/cache/restore@v6
       with:
         path: runs/nightly/*/nightly.json
         key: nights-${{ github.run_id }}
@@ -51,7 +51,7 @@ jobs:
         sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/checker nightly \
           --runs "$RUNS" --keep-days 0 --shard "$SHARD" "${arguments[@]}"
 
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: always()
       with:
         name: part-${{ matrix.part }}
@@ -67,10 +67,10 @@ jobs:
     runs-on: ubuntu-24.04
     env: {PARTS: parts, RUNS: runs}
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
-    - uses: actions/cache/restore@v5
+    - uses: actions/cache/restore@v6
       with:
         path: runs/nightly/*/nightly.json
         key: nights-${{ github.run_id }}
@@ -83,13 +83,13 @@ jobs:
       run: |
         go build -o bin/ ./cmd/checker
         bin/checker nightly merge --runs "$RUNS" "$PARTS"
-    - uses: actions/cache/save@v5
+    - uses: actions/cache/save@v6
       if: always()
       with:
         path: runs/nightly/*/nightly.json
         key: nights-${{ github.run_id }}-${{ github.run_attempt }}
     # Complete directories of failed runs, and the reports of all others. Start with the newest runs/nightly/*/index.html.
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: always()
       with:
         name: nightly
@@ -104,8 +104,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
     - name: Install etcd
       run: |
@@ -113,7 +113,7 @@ jobs:
         sudo apt-get install -y -qq --no-install-recommends etcd-server
     - name: Correct systems under random faults
       run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" go run ./ci/soak -busy 2 -store runs/soak
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: failure()
       with:
         name: soak
@@ -125,8 +125,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
     - name: Install etcd
       run: |
@@ -134,7 +134,7 @@ jobs:
         sudo apt-get install -y -qq --no-install-recommends etcd-server
     - name: Search correct systems
       run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/false-alarms
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: failure()
       with:
         name: false-alarms
@@ -148,15 +148,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
     - name: Search an application with each habit and each bug
       run: |
         go build -o bin/ ./cmd/checker
         go -C ci/machines test -v -timeout 0 . -checker "$PWD/bin/checker"
         go -C ci/pairs test -v -timeout 0 . -checker "$PWD/bin/checker"
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: failure()
       with:
         name: machines
@@ -171,14 +171,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
     - name: Search the libraries with and without new bugs
       run: |
         go build -o bin/ ./cmd/checker
         go test ./ci/lookalikes -v -timeout 0 -checker "$PWD/bin/checker" -runs "$PWD/runs/lookalikes"
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: failure()
       with:
         name: lookalikes
@@ -191,10 +191,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
-    - uses: actions/cache/restore@v5
+    - uses: actions/cache/restore@v6
       with:
         path: runs/power/*/power.json
         key: power-${{ github.run_id }}
@@ -203,12 +203,12 @@ jobs:
       run: |
         go build -o bin/ ./cmd/...
         sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/checker power --real
-    - uses: actions/cache/save@v5
+    - uses: actions/cache/save@v6
       if: always()
       with:
         path: runs/power/*/power.json
         key: power-${{ github.run_id }}-${{ github.run_attempt }}
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: always()
       with:
         name: power
@@ -219,19 +219,15 @@ jobs:
           !runs/power/programs
         retention-days: 14
 
-  # The tests that do not fit into CI, with each release of Go that the hooks for virtual time support.
+  # The tests that do not fit into CI.
   tests:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
-    strategy:
-      fail-fast: false
-      matrix:
-        go: [1.26.8, 1.27.5]
     steps:
-    - uses: actions/checkout@v6
+    - uses: actions/checkout@v7
       with: {fetch-depth: 0} # some tests build earlier commits
-    - uses: actions/setup-go@v6
-      with: {go-version: "${{ matrix.go }}", cache: false} # the tests run as root
+    - uses: actions/setup-go@v7
+      with: {go-version: 1.27.5, cache: false} # the tests run as root
     - name: Allow user namespaces, which some tests need and Ubuntu restricts
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     - name: The nightly level of the tests
@@ -241,10 +237,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
-    - uses: actions/cache@v5
+    - uses: actions/cache@v6
       with:
         path: ~/.cache/capsize-kubernetes/hyperkube-*
         key: kubernetes-${{ hashFiles('ci/hyperkube/go.mod', 'ci/hyperkube/main.go') }}
@@ -255,13 +251,13 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
-    - uses: actions/checkout@v6
-    - uses: actions/setup-go@v6
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
     - name: Every fuzz target of every module
       run: ci/fuzz -time 2m -keep fuzz-failures
     # Unpack the artifact in a checkout, and go test repeats each failure.
-    - uses: actions/upload-artifact@v6
+    - uses: actions/upload-artifact@v7
       if: failure()
       with:
         name: fuzz-failures

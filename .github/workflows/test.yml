@@ -15,9 +15,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-    - uses: actions/checkout@v6
+    - uses: actions/checkout@v7
       with: {persist-credentials: false, fetch-depth: 0} # some tests build earlier commits
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.5, cache: false} # the tests run as root, with the caches of root
     - name: Allow user namespaces, which some tests need and Ubuntu restricts
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -29,9 +29,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
-    - uses: actions/checkout@v6
+    - uses: actions/checkout@v7
       with: {persist-credentials: false}
-    - uses: actions/setup-go@v6
+    - uses: actions/setup-go@v7
       with: {go-version: 1.27.x, check-latest: true} # with the latest fixes of the standard library
     - name: govulncheck
       run: ci/test vulnerabilities

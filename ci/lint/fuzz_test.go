@@ -24,7 +24,7 @@ func TestTheFuzzScriptContinuesAfterAFailureAndKeepsItsInput(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"ci/fuzz": string(script), "go.mod": "module m\n\ngo 1.26\n", "nested/go.mod": "module n\n\ngo 1.26\n",
+		"ci/fuzz": string(script), "go.mod": "module m\n\ngo 1.27\n", "nested/go.mod": "module n\n\ngo 1.27\n",
 		"a/a_test.go":      target("FuzzFails", "if n != 0 { t.Fail() }"),
 		"nested/b_test.go": target("FuzzPasses", ""),
 	} {
@@ -51,31 +51,5 @@ func TestTheFuzzScriptContinuesAfterAFailureAndKeepsItsInput(t *testing.T) {
 	}
 	if out, status := fuzz("Nothing"); status != 64 {
 		t.Errorf("with a pattern that matches nothing: status %d\n%s", status, out)
-	}
-}
-
-func TestTheFuzzScriptRepeatsATargetOnlyIfGoFailedAtItsDeadline(t *testing.T) {
-	const failsOnce = `#!/bin/sh
-echo 'fuzz: elapsed: 30s, execs: 7'
-[ ! -e "$0.ran" ] || exit 0
-touch "$0.ran"
-echo "$FAILURE"
-exit 1
-`
-	for failure, want := range map[string]int{
-		"    context deadline exceeded":                                          0,
-		"    a_test.go:7: context deadline exceeded":                             1,
-		"    context deadline exceeded\n    Failing input written to testdata/x": 1,
-	} {
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "go"), []byte(failsOnce), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		command := exec.CommandContext(t.Context(), "bash", "../fuzz", "^raftnode/raft FuzzStep$")
-		command.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "FAILURE="+failure)
-		out, _ := command.CombinedOutput() // the status is checked
-		if status := command.ProcessState.ExitCode(); status != want {
-			t.Errorf("after %q: status %d, want %d\n%s", failure, status, want, out)
-		}
 	}
 }

@@ -31,7 +31,7 @@ func TestTheCheckerAndTheLibrariesHaveNoTypeErrorOnMacOSAndWindows(t *testing.T)
 func TestASystemCallThatWindowsLacksIsFound(t *testing.T) {
 	dir := t.TempDir()
 	for name, text := range map[string]string{
-		"go.mod": "module a\ngo 1.26", "a.go": `package a; import "syscall"; func f() { _ = syscall.Kill(1, 0) }`,
+		"go.mod": "module a\ngo 1.27", "a.go": `package a; import "syscall"; func f() { _ = syscall.Kill(1, 0) }`,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

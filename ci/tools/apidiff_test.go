@@ -212,7 +212,7 @@ func (a api) exports(name *types.TypeName) bool {
 // module writes a module. A file of a later layer replaces that of an earlier one, or removes it if it is empty.
 func module(t *testing.T, layers ...map[string]string) string {
 	dir := t.TempDir()
-	for _, files := range append(layers, map[string]string{"go.mod": "module example.org/m\n\ngo 1.26\n"}) {
+	for _, files := range append(layers, map[string]string{"go.mod": "module example.org/m\n\ngo 1.27\n"}) {
 		for name, text := range files {
 			path := filepath.Join(dir, name)
 			must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o644)))
