@@ -3,10 +3,11 @@ package histories
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -35,42 +36,16 @@ func (d *decoder) event(line []byte, e *Event) error {
 	if d.canonical(d.line, e) {
 		return nil
 	}
-	d.noteUnknown(line)
-	return decodeEvent(line, e)
-}
-
-// eventFields are the names that [decodeEvent] reads, in any letter case.
-var eventFields = strings.Fields(`index time process type f key value revision node error attempts stale refused final
-	cut harness fault status state clock exit since group unmatched earlier`)
-
-const maxUnknown = 20
-
-// noteUnknown adds the names of the other fields of a line. Decoding it into a map would take much longer.
-func (d *decoder) noteUnknown(line []byte) {
-	var text []byte // the last string
-	depth := 0
-	for i := 0; i < len(line) && len(d.unknown) < maxUnknown; i++ {
-		switch line[i] {
-		case '"':
-			start := i + 1
-			for i++; i < len(line) && line[i] != '"'; i++ {
-				if line[i] == '\\' {
-					i++
-				}
-			}
-			text = line[start:min(i, len(line))]
-		case '{':
-			depth++
-		case '}':
-			depth--
-		case ':':
-			isText := func(name string) bool { return len(name) == len(text) && strings.EqualFold(name, string(text)) }
-			if depth == 1 && !slices.ContainsFunc(eventFields, isText) && !slices.ContainsFunc(d.unknown, isText) {
-				d.unknown = append(d.unknown, string(text))
-			}
+	unknown, err := decodeEvent(line, e)
+	for _, name := range unknown {
+		if len(d.unknown) < maxUnknown && !slices.Contains(d.unknown, name) {
+			d.unknown = append(d.unknown, name)
 		}
 	}
+	return err
 }
+
+const maxUnknown = 20
 
 // maxDepth bounds the nesting of a line. Events have five levels at most.
 const maxDepth = 100
@@ -104,9 +79,13 @@ func (d *decoder) compact(line []byte) (deepest int) {
 }
 
 // UnmarshalJSON is the inverse of MarshalJSON.
-func (e *Event) UnmarshalJSON(data []byte) error { return decodeEvent(data, e) }
+func (e *Event) UnmarshalJSON(data []byte) error {
+	_, err := decodeEvent(data, e)
+	return err
+}
 
-func decodeEvent(line []byte, e *Event) error {
+// decodeEvent reads an event in any form of JSON, and returns the sorted names of the fields that no event has.
+func decodeEvent(line []byte, e *Event) (unknown []string, err error) {
 	var raw struct {
 		Index    *int
 		Time     *time.Duration
@@ -134,16 +113,18 @@ func decodeEvent(line []byte, e *Event) error {
 
 		Unmatched uint16
 		Earlier   *[]Attempt
+
+		Unknown map[string]jsontext.Value `json:",embed"`
 	}
 	if err := json.Unmarshal(line, &raw); err != nil {
-		return err
+		return nil, err
 	}
 	for name, missing := range map[string]bool{
 		"index": raw.Index == nil, "time": raw.Time == nil, "process": raw.Process == nil,
 		"type": raw.Type == nil, "f": raw.F == nil,
 	} {
 		if missing {
-			return fmt.Errorf("the event has no %q", name)
+			return nil, fmt.Errorf("the event has no %q", name)
 		}
 	}
 	*e = Event{
@@ -153,7 +134,7 @@ func decodeEvent(line []byte, e *Event) error {
 		Final: raw.Final, Fault: raw.Fault, Status: raw.Status, State: raw.State, Clock: raw.Clock, Since: raw.Since,
 		Exit: raw.Exit, Group: raw.Group, Unmatched: raw.Unmatched, Earlier: raw.Earlier,
 	}
-	return nil
+	return slices.Sorted(maps.Keys(raw.Unknown)), nil
 }
 
 // process is a process number in JSON: a number from 0, "nemesis" or "observer".

@@ -170,7 +170,7 @@ func FuzzEvent(f *testing.F) {
 		if !newDecoder().canonical(line, &fast) {
 			return
 		}
-		if err := decodeEvent(line, &slow); err != nil {
+		if err := slow.UnmarshalJSON(line); err != nil {
 			t.Fatalf("%q: read by hand, refused by encoding/json: %v", line, err)
 		}
 		if diff := cmp.Diff(slow, fast, alike); diff != "" {

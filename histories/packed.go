@@ -153,7 +153,7 @@ func (u *unpacker) next(e *Event) error {
 	flags := u.block[u.at]
 	u.at++
 	if flags&packedJSON != 0 {
-		err := decodeEvent([]byte(u.text()), e)
+		err := e.UnmarshalJSON([]byte(u.text()))
 		u.index = e.Index + 1
 		return err
 	}

@@ -3,6 +3,7 @@ package machines
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 	"reflect"
@@ -76,15 +77,7 @@ func printable(data string) string {
 
 func (r *renderer) string(text string) {
 	text = printable(text[:min(len(text), maxTextBytes)])
-	needsEscape := func(c rune) bool { return c < ' ' || c == '"' || c == '\\' }
-	if strings.ContainsFunc(text, needsEscape) {
-		quoted, _ := json.Marshal(text) // a string never fails
-		r.text = append(r.text, quoted...)
-		return
-	}
-	r.text = append(r.text, '"')
-	r.text = append(r.text, text...)
-	r.text = append(r.text, '"')
+	r.text, _ = jsontext.AppendQuote(r.text, text) // A printable text is valid UTF-8.
 }
 
 func (r *renderer) bytes(data []byte) {
