@@ -253,8 +253,8 @@ func withoutOutput(result checkers.Result) checkers.Result {
 // firstLine returns the first line of a text, without a last clause that only introduces the next lines.
 func firstLine(text string) string {
 	line, _, hasMore := strings.Cut(text, "\n")
-	if clause := strings.LastIndex(line, "; "); hasMore && clause >= 0 && strings.HasSuffix(line, ":") {
-		return line[:clause]
+	if hasMore && strings.HasSuffix(line, ":") {
+		line, _, _ = strings.CutLast(line, "; ")
 	}
 	return line
 }

@@ -99,8 +99,8 @@ func referToSecrets(text string) string {
 		names := mask.ValuesInConfig(line)
 		for _, value := range slices.Sorted(maps.Keys(names)) {
 			variable := strings.ToUpper(strings.ReplaceAll(plainName(names[value]), "-", "_"))
-			if at := strings.LastIndex(line, value); at >= 0 {
-				line = line[:at] + "secret(env:" + variable + ")" + line[at+len(value):]
+			if before, after, found := strings.CutLast(line, value); found {
+				line = before + "secret(env:" + variable + ")" + after
 			}
 		}
 		result.WriteString(line)

@@ -228,8 +228,7 @@ func TestOverlappingFaultsAlwaysHeal(t *testing.T) {
 			began := time.Now()
 			runUntil := func(end time.Duration) {
 				for at, more := n.Next(); more && at < end; at, more = n.Next() {
-					time.Sleep(at - time.Since(began))
-					synctest.Wait()
+					synctest.Sleep(at - time.Since(began))
 					n.Run(time.Since(began))
 				}
 			}

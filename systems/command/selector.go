@@ -115,11 +115,11 @@ func parseSelector(where, s string) (selector, error) {
 
 // cutEncoding splits off the text after the last bar that is not in a template.
 func cutEncoding(s string) (path, coding string, coded bool) {
-	at := strings.LastIndex(s, "|")
-	if at < 0 || strings.Contains(s[at:], "}}") {
+	path, coding, coded = strings.CutLast(s, "|")
+	if strings.Contains(coding, "}}") {
 		return strings.TrimSpace(s), "", false
 	}
-	return strings.TrimSpace(s[:at]), strings.TrimSpace(s[at+1:]), true
+	return strings.TrimSpace(path), strings.TrimSpace(coding), coded
 }
 
 var errAbsent = errors.New("no such value")

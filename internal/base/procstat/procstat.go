@@ -68,13 +68,13 @@ func Text(path string) (string, error) {
 // Parse parses the text of a status.
 func Parse(text string) (Stat, error) {
 	pid, rest, _ := strings.Cut(text, " (")
-	end := strings.LastIndexByte(rest, ')') // the command, in parentheses, may itself contain any byte
-	fields := strings.Fields(rest[end+1:])
+	name, rest, _ := strings.CutLast(rest, ")") // The command, in parentheses, may itself contain any byte.
+	fields := strings.Fields(rest)
 	const state, parent, group, session, terminal, start = 0, 1, 2, 3, 4, 19 // the manual counts from 3 here
-	if end < 0 || len(fields) <= start {
+	if len(fields) <= start {
 		return Stat{}, fmt.Errorf("%.100q is not the status of a process", text)
 	}
-	s := Stat{Name: rest[:end], State: fields[state][0], HasTerminal: fields[terminal] != "0"}
+	s := Stat{Name: name, State: fields[state][0], HasTerminal: fields[terminal] != "0"}
 	var errs [5]error
 	s.Pid, errs[0] = strconv.Atoi(pid)
 	s.Parent, errs[1] = strconv.Atoi(fields[parent])

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
@@ -84,7 +83,7 @@ const (
 // loadTime reads a struct timespec or timeval. An omitted one, or one that lies centuries ahead, is never.
 func (t *thread) loadTime(address uint64, unit int64) int64 {
 	const maxSeconds = 1 << 32
-	fields := tracee.Load[[2]int64](&t.Thread, address)
+	fields := t.Load[[2]int64](address)
 	if address == 0 || fields[0] > maxSeconds {
 		return never
 	}
@@ -92,7 +91,7 @@ func (t *thread) loadTime(address uint64, unit int64) int64 {
 }
 
 func (t *thread) storeTime(address uint64, unit, value int64) {
-	tracee.Store(&t.Thread, address, [2]int64{value / int64(time.Second), value % int64(time.Second) / unit})
+	t.Store(address, [2]int64{value / int64(time.Second), value % int64(time.Second) / unit})
 }
 
 // fromMilliseconds converts the timeout of poll or epoll_wait.
@@ -130,10 +129,10 @@ func (s *supervisor) readClock(t *thread) bool {
 		t.storeTime(t.Arg(1), nanoseconds, s.shown(t.process, clockOf(t.Arg(0))))
 	case unix.SYS_GETTIMEOFDAY:
 		t.storeTime(t.Arg(0), microseconds, wall)
-		tracee.Store(&t.Thread, t.Arg(1), uint64(0))
+		t.Store(t.Arg(1), uint64(0))
 	case unix.SYS_TIME:
 		seconds := wall / int64(time.Second)
-		tracee.Store(&t.Thread, t.Arg(0), seconds)
+		t.Store(t.Arg(0), seconds)
 		return t.answer(seconds)
 	}
 	return t.answer(0)
@@ -228,10 +227,10 @@ func (s *supervisor) answerGuest(t *thread) bool {
 	case p == nil:
 		return t.fail(unix.ESRCH)
 	case kind == guest.GetClocks:
-		tracee.Store(&t.Thread, address, p.clocks)
+		t.Store(address, p.clocks)
 	case kind == guest.SetClocks:
 		before := s.shown(p, monotonicClock)
-		p.clocks = tracee.Load[guest.Clocks](&t.Thread, address)
+		p.clocks = t.Load[guest.Clocks](address)
 		// The process may have run at its old rate since the caller has read the time.
 		p.clocks.Monotonic.Fake += max(before-s.shown(p, monotonicClock), 0)
 		for _, other := range p.threads {

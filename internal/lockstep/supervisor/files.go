@@ -81,7 +81,7 @@ func usePathAt(argument int) handler {
 
 // loadPath returns the beginning of a path as an absolute one, without following its links.
 func (t *thread) loadPath(directory int32, address uint64) string {
-	text := tracee.Load[[256]byte](&t.Thread, address)
+	text := t.Load[[256]byte](address)
 	name, _, _ := bytes.Cut(text[:], []byte{0})
 	switch {
 	case text[0] == '/':
@@ -120,7 +120,7 @@ func (s *supervisor) submitIO(t *thread) bool {
 	addresses := make([]uint64, min(t.Arg(1), maxRequests))
 	t.Read(t.Arg(2), tracee.Bytes(addresses))
 	for _, address := range addresses {
-		r := tracee.Load[request](&t.Thread, address)
+		r := t.Load[request](address)
 		name := t.process.nameOf(uint64(r.fd))
 		if uint64(transfers)>>r.operation&1 == 0 || !s.isPrivate(name) {
 			return unsupported("io_submit for more than reads and writes in its own directory",
@@ -134,7 +134,7 @@ func (s *supervisor) submitIO(t *thread) bool {
 // awaitIO handles io_getevents(2), whose first argument is the address of a ring with the completed requests.
 func (s *supervisor) awaitIO(t *thread) bool {
 	const minEvents = 1 // the argument
-	ring := tracee.Load[struct{ _, size, head, tail uint32 }](&t.Thread, t.Arg(0))
+	ring := t.Load[struct{ _, size, head, tail uint32 }](t.Arg(0))
 	if ring.size == 0 || int64((ring.tail+ring.size-ring.head)%ring.size) >= int64(t.Arg(minEvents)) {
 		return true
 	}

@@ -4,8 +4,6 @@ package supervisor
 
 import (
 	"golang.org/x/sys/unix"
-
-	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // The operations and flags of futex(2).
@@ -62,7 +60,7 @@ func (s *supervisor) waitForFutex(t *thread, flags, bits uint32) bool {
 	}
 	var until deadline
 	if !t.hasWaited {
-		if tracee.Load[uint32](&t.Thread, t.Arg(0)) != uint32(t.Arg(2)) {
+		if t.Load[uint32](t.Arg(0)) != uint32(t.Arg(2)) {
 			return t.fail(unix.EAGAIN)
 		}
 		t.futex = futexWait{address: t.Arg(0), bits: bits, isShared: flags&futexPrivate == 0}

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/procfs"
-	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // This file answers the calls that would reveal the real machine or its random numbers.
@@ -37,18 +36,18 @@ func (s *supervisor) describeMachine(t *thread) bool {
 	case unix.SYS_GETRANDOM:
 		return t.answer(s.randomize(t, t.Arg(0), t.Arg(1)))
 	case unix.SYS_GETCPU:
-		tracee.Store(&t.Thread, t.Arg(0), uint32(0))
-		tracee.Store(&t.Thread, t.Arg(1), uint32(0))
+		t.Store(t.Arg(0), uint32(0))
+		t.Store(t.Arg(1), uint32(0))
 	case unix.SYS_SCHED_GETAFFINITY:
-		tracee.Store(&t.Thread, t.Arg(2), uint64(1))
+		t.Store(t.Arg(2), uint64(1))
 		return t.answer(8)
 	case unix.SYS_GETRUSAGE:
-		tracee.Store(&t.Thread, t.Arg(1), unix.Rusage{})
+		t.Store(t.Arg(1), unix.Rusage{})
 	case unix.SYS_TIMES:
-		tracee.Store(&t.Thread, t.Arg(0), unix.Tms{})
+		t.Store(t.Arg(0), unix.Tms{})
 		return t.answer(s.now / (int64(time.Second) / ticksPerSecond))
 	case unix.SYS_SYSINFO:
-		tracee.Store(&t.Thread, t.Arg(0), unix.Sysinfo_t{
+		t.Store(t.Arg(0), unix.Sysinfo_t{
 			Uptime: s.now / int64(time.Second), Totalram: procfs.Memory, Freeram: procfs.Memory / 2, Unit: 1,
 		})
 	}
@@ -64,7 +63,7 @@ func (s *supervisor) readMachineFile(t *thread, name string, own int) bool {
 	}
 	address, size := t.Arg(1), t.Arg(2)
 	if t.Call() == unix.SYS_READV { // a short read fills only the first buffer that has room
-		parts := tracee.Load[[2][2]uint64](&t.Thread, address)
+		parts := t.Load[[2][2]uint64](address)
 		if parts[0][1] == 0 && size > 1 {
 			parts[0] = parts[1]
 		}

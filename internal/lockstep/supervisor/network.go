@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // This file chooses the ports of sockets, where the kernel would choose random ones, and applies a [guest.Network].
@@ -94,7 +93,7 @@ const portOffset, ipv4Offset, ipv6Offset = 2, 4, 8
 
 // loadAddress reads a socket address. An address of IPv4 within IPv6 is returned as one of IPv4.
 func (t *thread) loadAddress(at uint64) (netip.AddrPort, bool) {
-	raw := tracee.Load[[ipv6Offset + 16]byte](&t.Thread, at)
+	raw := t.Load[[ipv6Offset + 16]byte](at)
 	port := binary.BigEndian.Uint16(raw[portOffset:])
 	switch binary.NativeEndian.Uint16(raw[:]) {
 	case unix.AF_INET:
@@ -233,7 +232,7 @@ func (s *supervisor) namePeer(t *thread) bool {
 			continue
 		}
 		offset := uint64(ipv4Offset)
-		if tracee.Load[uint16](&t.Thread, at) == unix.AF_INET6 {
+		if t.Load[uint16](at) == unix.AF_INET6 {
 			offset = ipv6Offset + 12 // where IPv6 has an address of IPv4
 		}
 		t.Write(at+portOffset, binary.BigEndian.AppendUint16(nil, route.Asked.Port()))

@@ -273,9 +273,9 @@ func (s *supervisor) awaitChild(t *thread) bool {
 	if !s.attempt(t, options, t.Arg(options)|unix.WNOHANG) {
 		return false
 	}
-	tracee.Store(&t.Thread, t.Arg(usage), unix.Rusage{})
+	t.Store(t.Arg(usage), unix.Rusage{})
 	const pidOffset = 16 // in siginfo_t
-	hasChild := t.Result() != 0 || t.Call() == unix.SYS_WAITID && tracee.Load[int32](&t.Thread, t.Arg(2)+pidOffset) != 0
+	hasChild := t.Result() != 0 || t.Call() == unix.SYS_WAITID && t.Load[int32](t.Arg(2)+pidOffset) != 0
 	if hasChild || !blocks {
 		return true
 	}

@@ -102,7 +102,7 @@ func (s *supervisor) prepareProgram(t *thread) error {
 		edits = slices.Concat(edits, executable.SystemCallEdits)
 	}
 	// The stack has the number of arguments, the arguments, the environment and the auxiliary vector.
-	word := func(address uint64) uint64 { return tracee.Load[uint64](&t.Thread, address) }
+	word := func(address uint64) uint64 { return t.Load[uint64](address) }
 	at := t.Regs.Rsp + 8*(word(t.Regs.Rsp)+2)
 	for word(at) != 0 {
 		at += 8
@@ -112,7 +112,7 @@ func (s *supervisor) prepareProgram(t *thread) error {
 		case randomKey:
 			s.randomize(t, value, randomSize)
 		case vdso.AuxiliaryKey:
-			tracee.Store(&t.Thread, at+8, uint64(vdso.Address))
+			t.Store(at+8, uint64(vdso.Address))
 		case entryKey:
 			for _, edit := range edits {
 				if err := t.Patch(value-executable.EntryOffset+edit.Offset, edit.Code); err != nil {

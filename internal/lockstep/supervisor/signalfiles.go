@@ -22,7 +22,7 @@ type signalFile struct {
 // createSignalFile handles signalfd(2), which also changes the mask of an existing file.
 func (s *supervisor) createSignalFile(t *thread) bool {
 	p := t.process
-	fd, mask := t.Arg(0), tracee.Load[uint64](&t.Thread, t.Arg(1))
+	fd, mask := t.Arg(0), t.Load[uint64](t.Arg(1))
 	p.notify() // a signal of the mask may be pending already
 	if int32(fd) != -1 {
 		file := p.signalFileOf(fd)
@@ -108,14 +108,14 @@ func (s *supervisor) readSignal(t *thread, file *signalFile) bool {
 		return t.fail(unix.EINVAL)
 	}
 	buffer := t.Arg(1) // the kernel reads the mask from it, and then writes the signal to it
-	tracee.Store(&t.Thread, buffer, file.mask)
+	t.Store(buffer, file.mask)
 	if !s.substitute(t, unix.SYS_RT_SIGTIMEDWAIT, buffer, buffer, 0, maskSize) {
 		return false
 	}
 	if t.Result() < 0 {
 		return true
 	}
-	info := tracee.Load[signalInfo](&t.Thread, buffer)
+	info := t.Load[signalInfo](buffer)
 	record := unix.SignalfdSiginfo{Signo: uint32(info.signal), Errno: info.errno, Code: info.code}
 	if info.code == fromTimer {
 		record.Tid, record.Overrun = info.pid, info.uid
@@ -127,7 +127,7 @@ func (s *supervisor) readSignal(t *thread, file *signalFile) bool {
 	} else if unix.Signal(info.signal) == unix.SIGCHLD {
 		record.Status = int32(info.value)
 	}
-	tracee.Store(&t.Thread, buffer, record)
+	t.Store(buffer, record)
 	t.Regs.Rax = recordSize
 	t.StoreRegs()
 	return true

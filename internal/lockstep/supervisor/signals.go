@@ -44,7 +44,7 @@ func (t *thread) hasSignal() bool {
 	status := t.File("status")
 	masked := status.Number("SigBlk", 16)
 	if address := t.maskOfCall(); address != 0 {
-		masked = tracee.Load[uint64](&t.Thread, address)
+		masked = t.Load[uint64](address)
 	}
 	harmless := bitOf(unix.SIGCHLD) | bitOf(unix.SIGURG) | bitOf(unix.SIGWINCH) | bitOf(unix.SIGCONT)
 	ignored := status.Number("SigIgn", 16) | harmless&^status.Number("SigCgt", 16)
@@ -61,7 +61,7 @@ func (t *thread) maskOfCall() uint64 {
 	case unix.SYS_EPOLL_PWAIT, unix.SYS_EPOLL_PWAIT2:
 		return t.Arg(4)
 	case unix.SYS_PSELECT6:
-		return tracee.Load[uint64](&t.Thread, t.Arg(5))
+		return t.Load[uint64](t.Arg(5))
 	}
 	return 0
 }
@@ -72,7 +72,7 @@ func (s *supervisor) awaitSignal(t *thread) bool {
 	if t.Call() != unix.SYS_RT_SIGTIMEDWAIT {
 		return s.waitOrAnswer(t, noDeadline, 0)
 	}
-	if pendingSignals(t.File("status"))&tracee.Load[uint64](&t.Thread, t.Arg(0)) != 0 {
+	if pendingSignals(t.File("status"))&t.Load[uint64](t.Arg(0)) != 0 {
 		return true
 	}
 	return s.waitOrAnswer(t, s.after(t, t.loadTime(t.Arg(2), nanoseconds)), -int64(unix.EAGAIN))

@@ -236,13 +236,13 @@ func (s *supervisor) createTimer(t *thread) bool {
 	created.id = p.lastTimerID
 	created.event = signalEvent{value: uint64(created.id), signal: int32(unix.SIGALRM), notify: notifyProcess}
 	if t.Arg(1) != 0 {
-		created.event = tracee.Load[signalEvent](&t.Thread, t.Arg(1))
+		created.event = t.Load[signalEvent](t.Arg(1))
 	}
 	if id := int32(t.Arg(0)); id < 0 || id == unix.CLOCK_PROCESS_CPUTIME_ID || id == unix.CLOCK_THREAD_CPUTIME_ID {
 		created.event.notify = notifyNobody // computation takes no time
 	}
 	s.timers = append(s.timers, created)
-	tracee.Store(&t.Thread, t.Arg(2), created.id)
+	t.Store(t.Arg(2), created.id)
 	return t.answer(0)
 }
 

@@ -153,7 +153,7 @@ func (t *thread) largeWrite() []byte {
 	case unix.SYS_SENDMMSG:
 		return nil
 	case unix.SYS_SENDMSG:
-		header := tracee.Load[struct{ name, parts, control part }](&t.Thread, t.Arg(1))
+		header := t.Load[struct{ name, parts, control part }](t.Arg(1))
 		if header.control.length != 0 {
 			return nil
 		}

@@ -124,7 +124,7 @@ var syscallInstruction = []byte{0x0f, 0x05}
 func (t *Thread) Inject(call uint64, args ...uint64) error {
 	t.LoadRegs()
 	saved := t.Regs
-	code := Load[[2]byte](t, saved.Rip)
+	code := t.Load[[2]byte](saved.Rip)
 	var mask uint64
 	all := ^uint64(0)
 	t.ptrace(unix.PTRACE_GETSIGMASK, unsafe.Sizeof(mask), unsafe.Pointer(&mask))
@@ -188,14 +188,14 @@ func Bytes[T any](values []T) []byte {
 }
 
 // Load returns a value from the thread's memory, or zero if the address is not mapped.
-func Load[T any](t *Thread, address uint64) T {
+func (t *Thread) Load[T any](address uint64) T {
 	var value [1]T
 	t.Read(address, Bytes(value[:]))
 	return value[0]
 }
 
 // Store is like [Thread.Write] for a value.
-func Store[T any](t *Thread, address uint64, value T) { t.Write(address, Bytes([]T{value})) }
+func (t *Thread) Store[T any](address uint64, value T) { t.Write(address, Bytes([]T{value})) }
 
 // Path returns the path of one of the thread's files in /proc.
 func (t *Thread) Path(name string) string {

@@ -112,7 +112,7 @@ func staggerCompactions(sc *scene) moves.Observation {
 	// quiet counts the steps since the node last compacted its log.
 	for steps, quiet := 0, 0; steps < maxSteps && quiet < maxQuietSteps; steps++ {
 		nodeCompacts, leaderCompacts := compacts(sc.node), compacts(sc.leader)
-		for range pick(sc, 1, 2) {
+		for range sc.pick(1, 2) {
 			sc.Clients.Write(sc.leader, 1)
 		}
 		reached := sc.AwaitSeen(compactionLimit, nodeCompacts)
@@ -148,7 +148,7 @@ func ownSnapshotOvertaken(sc *scene) {
 	sc.Wait(requestPause) // Wait for the node to complete the snapshot of the leader.
 	sc.slowDisk = sc.Disks.SlowDownSoon(sc.node)
 	sc.endAndAwait(stall)
-	sc.Disks.WaitForSyncs(pick(sc, inFirstSync, inFirstSync, inSecondSync))
+	sc.Disks.WaitForSyncs(sc.pick(inFirstSync, inFirstSync, inSecondSync))
 	sc.interrupt(isWriting, isOvertaken)
 }
 

@@ -205,7 +205,7 @@ func breakConnection(sc *scene, from, to string) {
 	sc.Wait(requestPause) // Wait for these requests to run into the broken connection.
 	// During a change of the members the leader may have no quorum for further writes.
 	if sc.change == nil {
-		sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges/2, someChanges))
+		sc.Registers.Change(sc.leader, sc.pick(0, fewChanges/2, someChanges))
 	}
 	sc.endAndAwait(broken)
 	// Send a second read while the first one may still wait for its answer.

@@ -177,7 +177,7 @@ func appended(prepare func(*scene) *memberChange, losses []lossOfChange) func(*s
 		prepareChange(sc, prepare)
 		requestTime := float64(lastingRequest)
 		// The loss is drawn even if it is not used. Saved tests depend on the order of the random draws.
-		loss := pick(sc, losses...)
+		loss := sc.pick(losses...)
 		if sc.interruption.forgetsRequests() {
 			sc.loss = loss
 			requestTime = briefRequest

@@ -76,7 +76,7 @@ func (sc *scene) beginOverlap() {
 // are held back, so that the interruption meets a change that is replicated but not committed. In the others the change
 // proceeds freely.
 func overlapWithChange(sc *scene, kind moves.Kind) {
-	sc.change = &memberChange{member: pick(sc, sc.node, sc.lastBystander()), kind: kind}
+	sc.change = &memberChange{member: sc.pick(sc.node, sc.lastBystander()), kind: kind}
 	isCommitHeld := !sc.oneIn(3)
 	sc.requestChangeAfter(lastingRequest, func() {
 		if isCommitHeld {
@@ -88,7 +88,7 @@ func overlapWithChange(sc *scene, kind moves.Kind) {
 
 // overlapWithTransfer requests a transfer of the leadership to the node or to a bystander.
 func (sc *scene) overlapWithTransfer() {
-	sc.Leaders.Transfer(pick(sc, sc.node, sc.bystander()), transferRequestLife)
+	sc.Leaders.Transfer(sc.pick(sc.node, sc.bystander()), transferRequestLife)
 	sc.Wait(requestPause) // Wait for the request to arrive.
 }
 
@@ -143,7 +143,7 @@ func (sc *scene) removeBystander() {
 // has the overlap withSnapshot.
 func (sc *scene) missedChanges(counts ...int) int {
 	// The count is drawn even if it is not used. Saved tests depend on the order of the random draws.
-	count := pick(sc, counts...)
+	count := sc.pick(counts...)
 	if sc.overlap.Name == withSnapshot.Name {
 		return backlog
 	}

@@ -38,7 +38,7 @@ const offersBeforeCrash = 3
 // late. The others then make further changes. It returns the crash, and the writes that the node has missed.
 func crashWithLog(sc *scene) (down *moves.Fault, missed moves.Writes) {
 	sc.removeBystander()
-	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	sc.Registers.Change(sc.leader, sc.pick(fewChanges, someChanges))
 	sc.holdMessages(only(sc.leader), only(sc.node))
 	sc.Clients.Offer(slices.Repeat(only(sc.node), offersBeforeCrash)...)
 	sc.Clients.Ask(sc.node)
@@ -86,6 +86,6 @@ func nodeCatchingUp(sc *scene) {
 	sc.Clients.Ask(sc.node)
 	// Usually interrupt almost at once, and in a third of the tests after a round trip.
 	const almostAtOnce, roundTrip = 0.1, 2.0 // These are numbers of link delays.
-	sc.awaitCatchUp(catchUp, pick(sc, almostAtOnce, almostAtOnce, roundTrip))
+	sc.awaitCatchUp(catchUp, sc.pick(almostAtOnce, almostAtOnce, roundTrip))
 	sc.interrupt(sc.Nodes.SawUp(sc.node, follow.Yes, "%s answers again"), sc.Snapshots.Lags(catchUp))
 }

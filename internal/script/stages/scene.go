@@ -111,7 +111,7 @@ func newScene(s *moves.Player, by interruption, overlaps []overlap) *scene {
 	if s.HasOption(slowGoroutines.Name) {
 		// The delays stay below three elections, after which a request of the script may time out.
 		const short, medium, long = 0.5, 1.0, 2.0
-		s.Faults.DelayGoroutines(pick(sc, short, medium, long))
+		s.Faults.DelayGoroutines(sc.pick(short, medium, long))
 	}
 	return sc
 }
@@ -227,7 +227,7 @@ func (sc *scene) currentLeader(nodes ...string) string {
 func (sc *scene) oneIn(n int) bool { return sc.Random.IntN(n) == 0 }
 
 // pick returns one of the choices at random. A choice that is listed twice is twice as likely.
-func pick[T any](sc *scene, choices ...T) T { return choices[sc.Random.IntN(len(choices))] }
+func (sc *scene) pick[T any](choices ...T) T { return choices[sc.Random.IntN(len(choices))] }
 
 // only returns a list with a single node.
 func only(node string) []string { return []string{node} }

@@ -57,13 +57,13 @@ var sendSnapshot = procedure{
 // writes that it has missed. In some tests the node is a former leader with a tail, in which case the two sides of the
 // scene change. In some it has been down. Each variant leaves another state for the snapshot to replace.
 func (sc *scene) fallBehind() moves.Writes {
-	sc.Registers.Change(sc.leader, pick(sc, fewChanges, someChanges))
+	sc.Registers.Change(sc.leader, sc.pick(fewChanges, someChanges))
 	if sc.oneIn(3) {
 		// The leader takes the part of the node, and is isolated with a tail.
 		sc.node = sc.leader
 		sc.exposed = sc.node
 		sc.Links.ConnectAndReset(sc.Nodes.Others(sc.node)...)
-		sc.Clients.Tail(sc.node, pick(sc, fewChanges/2, someChanges/2))
+		sc.Clients.Tail(sc.node, sc.pick(fewChanges/2, someChanges/2))
 		sc.leader = sc.Leaders.Serve(sc.Nodes.Others(sc.node)...)
 	} else {
 		sc.Wait(spreadPause) // Wait for the node to apply them.
@@ -152,7 +152,7 @@ func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) mo
 	sc.mustServe = false
 	began := sc.Elapsed()
 	// The wait is usually the short one, because a long one outlasts the transfer in a system that shows no beginning.
-	beginning := sc.awaitBeginning(c, pick(sc, connectLimit, connectLimit, catchUpLimit), isOnItsWay)
+	beginning := sc.awaitBeginning(c, sc.pick(connectLimit, connectLimit, catchUpLimit), isOnItsWay)
 	if letTransferRun(sc, c, sc.Delays(delaysBeforeStrike(sc))) {
 		// The node has caught up too soon. Let it fall behind again, and interrupt the second transfer after most of
 		// the time that the first one took.
@@ -161,7 +161,7 @@ func interruptOnce(sc *scene, c moves.CatchUp, isOnItsWay func(moves.CatchUp) mo
 		c = sc.beginCatchUp(sc.Registers.Change(sc.leader, backlog))
 		// A smaller share may end before the transfer begins, and a larger one after it is complete.
 		const earlyShare, lateShare = 0.6, 0.75
-		letTransferRun(sc, c, took*pick(sc, earlyShare, lateShare))
+		letTransferRun(sc, c, took*sc.pick(earlyShare, lateShare))
 		beginning = sc.Snapshots.Sends(c.From(sc.leader))
 	}
 	sc.interrupt(beginning, sc.Snapshots.Lags(c))
@@ -173,9 +173,9 @@ func delaysBeforeStrike(sc *scene) float64 {
 	// These are the numbers of delays after which the parts arrive. See [betweenMessages].
 	const firstPart, secondPart, fourthPart, fifthPart = 1.0, 3.0, 7.0, 9.0
 	// This is drawn even if it is not used. Saved tests depend on the order of the random draws.
-	early := pick(sc, firstPart, secondPart)
+	early := sc.pick(firstPart, secondPart)
 	if sc.interruption.kind == deposes {
-		return pick(sc, fourthPart, fifthPart) + betweenMessages
+		return sc.pick(fourthPart, fifthPart) + betweenMessages
 	}
 	return early + betweenMessages
 }
@@ -217,7 +217,7 @@ func (sc *scene) awaitCatchUp(c moves.CatchUp, delays float64) bool {
 }
 
 // someParts returns the number of delays after which none, one or two parts of a snapshot have arrived.
-func (sc *scene) someParts() float64 { return pick(sc, 0, 1+betweenMessages, 3+betweenMessages) }
+func (sc *scene) someParts() float64 { return sc.pick(0, 1+betweenMessages, 3+betweenMessages) }
 
 // catchUpIntervals are the times for which a node may catch up between two interruptions, in delays of a link. They
 // grow slowly, so that one of them ends during the transfer, however long the leader takes to connect.
@@ -271,7 +271,7 @@ func snapshotBeingStored(sc *scene) {
 	if sc.interruption.kind != timesOut {
 		// These count slow fsyncs. The fraction leaves time for the work between them, so that the next one has begun.
 		const inFirst, inSecond, inThird = 0.0, 1.3, 2.3
-		sc.Disks.WaitForSyncs(pick(sc, inFirst, inSecond, inSecond, inThird))
+		sc.Disks.WaitForSyncs(sc.pick(inFirst, inSecond, inSecond, inThird))
 	}
 	sc.runInterruption()
 }
@@ -331,7 +331,7 @@ func snapshotStalled(sc *scene) {
 	catchUp := sc.beginCatchUp(missed)
 	isStalled := sc.awaitTrap(stall, catchUpLimit)
 	sc.updateLeader()
-	sc.Registers.Change(sc.leader, pick(sc, 0, fewChanges, backlog))
+	sc.Registers.Change(sc.leader, sc.pick(0, fewChanges, backlog))
 	sc.Wait(deliveryPause) // Wait for the leader to send them.
 	interruptStalled(sc, sc.node, stall, isStalled)
 	sc.Confirm(sc.AwaitSeen(connectLimit, func() moves.Observation { return sc.Snapshots.GotSnapshot(catchUp) }))

@@ -34,7 +34,7 @@ func (f *faults) drawAbsences(t *Test, fixed Test, seed uint64) bool {
 		t.Workload = cmp.Or(fixed.Workload, "register")
 	}
 	t.Deletes = f.system.Deletes
-	operations := pick(f.dice, operationsPerElection)
+	operations := f.dice.pick(operationsPerElection)
 	t.Keys = cmp.Or(fixed.Keys, min(keysPerOperation*operations, maxKeysOfAbsences))
 	t.KeyDistribution = cmp.Or(fixed.KeyDistribution, "uniform")
 	t.Idle = fixed.Idle

@@ -62,7 +62,7 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 	if absence > maxBacklogTime || len(templates) == 0 {
 		return false
 	}
-	step := pick(d, templates).step()
+	step := d.pick(templates).step()
 	step.At = f.election
 	step.Duration = absence + backlogSpareElections*f.election
 	step.Entry = f.entry

@@ -53,10 +53,10 @@ func (d dice) duration(least, most time.Duration) time.Duration {
 }
 
 // pick returns one of the choices, which must not be empty.
-func pick[T any](d dice, choices []T) T { return choices[d.IntN(len(choices))] }
+func (d dice) pick[T any](choices []T) T { return choices[d.IntN(len(choices))] }
 
 // some returns about half of the choices, and at least one. The choices must not be empty.
-func some[T any](d dice, choices []T) (chosen []T) {
+func (d dice) some[T any](choices []T) (chosen []T) {
 	// The coin is tossed for the certain choice too, because skipping it would change all later draws.
 	certain := d.IntN(len(choices))
 	for i, choice := range choices {

@@ -36,7 +36,7 @@ func (f *faults) addEmergency(t *Test, fixed Test, seed uint64) {
 	// The restart follows soon, because further writes may replace what the emergency has written.
 	minRestartGap, maxRestartGap := f.election/4, 2*f.election
 
-	c := pick(f.dice, templates)
+	c := f.dice.pick(templates)
 	step := c.step()
 	step.At = f.duration(earliest, latest)
 	step.Duration = min(f.duration(minDuration, maxDuration), f.timeLimit-step.At)

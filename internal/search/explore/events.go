@@ -51,7 +51,7 @@ func (f *faults) eventsUnder(steps []schedule.Step) []Event {
 // That probability falls slowly, so an event that was seen thousands of times is still drawn now and then.
 func (f *faults) event(events []Event) *schedule.Trigger {
 	for {
-		event := pick(f.dice, events)
+		event := f.dice.pick(events)
 		digits := bits.Len(uint(max(event.Count, 1)))
 		// An event that was seen once has one digit, and is always accepted.
 		if f.chance(odds{rarestEventCases, (digits + 1) * (digits + 1)}) {

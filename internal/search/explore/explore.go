@@ -344,11 +344,11 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 		maxTimeoutElections = 4
 		maxTimeout          = time.Minute
 	)
-	t.Clients = cmp.Or(t.Clients, pick(d, clientChoices))
+	t.Clients = cmp.Or(t.Clients, d.pick(clientChoices))
 	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/clientsPerKey), maxKeys)))
-	t.KeyDistribution = cmp.Or(t.KeyDistribution, pick(d, []string{"uniform", "zipfian"}))
+	t.KeyDistribution = cmp.Or(t.KeyDistribution, d.pick([]string{"uniform", "zipfian"}))
 	if d.chance(largeValuesOdds) && system.MaxValueSize > 0 {
-		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>pick(d, valueHalvings)))
+		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>d.pick(valueHalvings)))
 	}
 	if d.chance(idleClientsOdds) {
 		t.Idle = cmp.Or(t.Idle, d.duration(election, maxIdleElections*election))
@@ -357,7 +357,7 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 	minTimeout := max(election/2, minTimeoutLatencies*latency)
 	timeout := d.duration(minTimeout, max(minTimeout, maxTimeoutElections*election))
 	t.OpTimeout = cmp.Or(t.OpTimeout, min(timeout, maxTimeout))
-	t.Rate = cmp.Or(t.Rate, t.rate(system, pick(d, rateHalvings)))
+	t.Rate = cmp.Or(t.Rate, t.rate(system, d.pick(rateHalvings)))
 }
 
 // rate returns the throughput of a system after a number of halvings, but enough for its least number of operations.

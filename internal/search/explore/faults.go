@@ -120,7 +120,7 @@ func (f *faults) chooseNodes(least, most int) int {
 		// A smaller cluster gets no scenario.
 		least = max(least, fewestNodesWithMinority)
 	}
-	nodes := pick(f.dice, nodeChoices)
+	nodes := f.dice.pick(nodeChoices)
 	staysSmall := nodes < fewestNodesWithMinority && nodes >= least && f.mayChooseFaults()
 	if staysSmall {
 		// Few faults are possible in such a cluster, so almost any choice would enlarge it.
@@ -137,7 +137,7 @@ func (f *faults) chooseNodes(least, most int) int {
 
 // pickNodes draws one of the sizes, and moves it into the range that the system supports.
 func (f *faults) pickNodes(sizes []int) int {
-	nodes := max(pick(f.dice, sizes), f.system.MinNodes)
+	nodes := max(f.dice.pick(sizes), f.system.MinNodes)
 	return min(nodes, cmp.Or(f.system.MaxNodes, defaultMaxNodes))
 }
 
@@ -232,8 +232,8 @@ func (f *faults) phaseScenarios(isLast bool, planned laneCounts) (steps []schedu
 // lanesBesideScenario draws the lanes of a phase that has a drawn scenario. They are few, because more faults would
 // disturb the scenario.
 func (f *faults) lanesBesideScenario() laneCounts {
-	timed := pick(f.dice, []int{0, 0, 1})
-	triggered := pick(f.dice, []int{0, 1})
+	timed := f.dice.pick([]int{0, 0, 1})
+	triggered := f.dice.pick([]int{0, 1})
 	return laneCounts{timed: timed, triggered: triggered}
 }
 
@@ -285,7 +285,7 @@ func (f *faults) someGroups(groups []group) (chosen []group) {
 			isChosen = f.chance(commonGroupOdds)
 		}
 		if isChosen {
-			chosen = append(chosen, some(f.dice, groups[i]))
+			chosen = append(chosen, f.dice.some(groups[i]))
 		}
 	}
 	return chosen
@@ -299,9 +299,9 @@ func (f *faults) neglected(g group) []template {
 		name := templates[0].about.Name
 		return f.system.Covered[name] / cmp.Or(faultShares[name], 1)
 	}
-	best := pick(f.dice, g)
+	best := f.dice.pick(g)
 	for range comparedFaults - 1 {
-		if other := pick(f.dice, g); countPerShare(other) < countPerShare(best) {
+		if other := f.dice.pick(g); countPerShare(other) < countPerShare(best) {
 			best = other
 		}
 	}

@@ -38,7 +38,7 @@ func (t *Test) drawGroups(d dice, system *System) Groups {
 		needsChanges = AsksForNodes
 	}
 	// Both values are drawn even if t.Groups is fixed, because skipping them would change the later draws from d.
-	count := min(pick(d, raftGroupChoices), system.MaxGroups)
+	count := min(d.pick(raftGroupChoices), system.MaxGroups)
 	wantsGroups := d.chance(severalGroupsOdds) || slices.ContainsFunc(t.Nemesis, asksForGroups)
 	if t.Groups == 0 && wantsGroups && count > 1 {
 		g := system.Groups(count, t.Workload)
@@ -107,8 +107,8 @@ func aimAtGroups(d dice, steps []schedule.Step, groups Groups) {
 	for i := range steps {
 		step := &steps[i]
 		if _, drawn := groupOfLane[step.Lane]; !drawn {
-			randomGroup := pick(d, groups.Names)
-			groupOfLane[step.Lane] = pick(d, []string{mainGroup, randomGroup})
+			randomGroup := d.pick(groups.Names)
+			groupOfLane[step.Lane] = d.pick([]string{mainGroup, randomGroup})
 		}
 		step.Group = groupOfLane[step.Lane]
 		if asksForGroups(step.Fault) {

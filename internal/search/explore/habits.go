@@ -6,7 +6,7 @@ package explore
 func (s *System) DrawHabits(seed uint64) (drawn []string) {
 	d := newDice(seed, habitsStream)
 	for _, habit := range s.Habits {
-		value := pick(d, habit.Values)
+		value := d.pick(habit.Values)
 		if value != habit.Values[0] {
 			drawn = append(drawn, habit.Name+"="+value)
 		}

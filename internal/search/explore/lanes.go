@@ -52,7 +52,7 @@ func (f *faults) lane(number int, main group, events []Event) (steps []schedule.
 	// The first step begins within the first quarter of the phase, so that a lane with long gaps has steps too.
 	at := f.phaseStart + f.duration(time.Millisecond, min(usualGap, (f.phaseEnd-f.phaseStart)/4))
 	for at < f.phaseEnd && len(steps) < maxSteps {
-		c := pick(f.dice, templates)
+		c := f.dice.pick(templates)
 		step := c.step()
 		step.At = at
 		step.Duration = min(f.durationOf(c, f.durationNear(usualDuration)), f.phaseEnd-at)
@@ -75,11 +75,11 @@ func (f *faults) laneTemplates(main group, when *schedule.Trigger) (templates []
 	for i := range 1 + f.IntN(maxFaultsOfLane) {
 		g := main
 		if i > 0 && f.chance(otherGroupOdds) {
-			g = pick(f.dice, f.groups)
+			g = f.dice.pick(f.groups)
 		}
-		possible := lists.Filter(pick(f.dice, g), func(c template) bool { return c.Least <= len(f.nodes) })
+		possible := lists.Filter(f.dice.pick(g), func(c template) bool { return c.Least <= len(f.nodes) })
 		for range 1 + f.IntN(maxVariantsOfFault) {
-			templates = append(templates, f.vary(pick(f.dice, possible), when))
+			templates = append(templates, f.vary(f.dice.pick(possible), when))
 		}
 	}
 	return templates

@@ -173,7 +173,7 @@ func (l lifecycle) crashAtFirstWrites() []schedule.Step {
 	number := strconv.Itoa(1 + l.repetition/2%points)
 	params := schedule.Params{"fsyncs": "0", "writes": number, "lost": "none"}
 	if l.repetition%2 == 1 {
-		params = schedule.Params{"fsyncs": number, "lost": pick(l.dice, []string{"none", faultspec.PowerPages})}
+		params = schedule.Params{"fsyncs": number, "lost": l.dice.pick([]string{"none", faultspec.PowerPages})}
 	}
 	return duringStart(schedule.Step{Duration: l.downtime(), Fault: "kill-at", Target: l.node, Params: params})
 }
@@ -190,7 +190,7 @@ func (l lifecycle) downtime() time.Duration { return l.duration(l.election/8, 2*
 
 // startWithoutNames lets the names of the peers fail to resolve during the first start.
 func (l lifecycle) startWithoutNames() []schedule.Step {
-	target := pick(l.dice, []string{l.node, schedule.All})
+	target := l.dice.pick([]string{l.node, schedule.All})
 	return duringStart(schedule.Step{Duration: l.wait, Fault: faultspec.DNS, Target: target})
 }
 

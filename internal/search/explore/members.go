@@ -22,7 +22,7 @@ func (f *faults) changeOneOfThree(t *Test, fixed Test, seed uint64) {
 	if !isPossible || !f.chance(changeOfThreeOdds) {
 		return
 	}
-	step := pick(f.dice, templates).step()
+	step := f.dice.pick(templates).step()
 	// The step may leave the cluster with two voters.
 	step.Params = schedule.Params{"voters": "2"}
 	step.Entry = f.entry
@@ -31,7 +31,7 @@ func (f *faults) changeOneOfThree(t *Test, fixed Test, seed uint64) {
 
 	// The step takes the place of a round in the first half of the test, which then has to wait for it.
 	steps := t.Schedule.Steps
-	position := pick(f.dice, roundStarts(steps, f.timeLimit/2))
+	position := f.dice.pick(roundStarts(steps, f.timeLimit/2))
 	if position < len(steps) {
 		step.At = steps[position].At
 		step.AfterRecovery = position > 0

@@ -35,7 +35,7 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	const minClientsPerNode = 2
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, minClientsPerNode*t.Nodes))
 	t.ProbeEachNode = true
-	halvings := pick(f.dice, halvingsOfRounds)
+	halvings := f.dice.pick(halvingsOfRounds)
 	if t.Nodes == 1 {
 		// A single node gets the full rate, because a crash loses a write only if one is under way.
 		halvings = 0
@@ -105,7 +105,7 @@ func (f *faults) addAbsentMinority(t *Test, round []schedule.Step, from, until t
 	if len(templates) == 0 || needsQuorum || until >= f.timeLimit {
 		return
 	}
-	step := pick(f.dice, templates).step()
+	step := f.dice.pick(templates).step()
 	// The minority must be gone before the round ends, but the round should first have some time with a quorum. In a
 	// very short round the bounds cross, and minOverlap applies.
 	length := until - from
@@ -139,16 +139,16 @@ func weightedForRounds(groups []group) []group {
 func (f *faults) templateAt(position int) template {
 	groups := f.groups
 	if position == 0 && f.chance(anyTemplateOdds) {
-		return pick(f.dice, lists.Filter(f.templates, func(c template) bool { return c.Least <= len(f.nodes) }))
+		return f.dice.pick(lists.Filter(f.templates, func(c template) bool { return c.Least <= len(f.nodes) }))
 	}
 	if f.system.Covered != nil && f.chance(neglectedInRoundOdds) {
-		return pick(f.dice, f.neglected(slices.Concat(f.groupsFor(len(f.nodes))...)))
+		return f.dice.pick(f.neglected(slices.Concat(f.groupsFor(len(f.nodes))...)))
 	}
 	requests := lists.Filter(groups, group.isRequest)
 	if position > 0 && len(requests) > 0 && f.chance(asOperatorOdds) {
 		groups = requests
 	}
-	return pick(f.dice, pick(f.dice, pick(f.dice, groups)))
+	return f.dice.pick(f.dice.pick(f.dice.pick(groups)))
 }
 
 // round returns the steps of a round, with times from its start: those of a scenario, or one to three faults of which
@@ -159,12 +159,12 @@ func (f *faults) round() (steps []schedule.Step) {
 			return own
 		}
 	}
-	node := pick(f.dice, f.nodes)
+	node := f.dice.pick(f.nodes)
 	sameNode := f.chance(sameNodeOdds)
 	var at time.Duration
 	// Some faults end before the others can elect a leader, and some last through several elections.
 	minDuration, maxDuration := f.election/3, 3*f.election
-	for position := range pick(f.dice, faultsOfRound) {
+	for position := range f.dice.pick(faultsOfRound) {
 		c := f.vary(f.templateAt(position), nil)
 		if sameNode {
 			c = f.aimedAt(node, c)
@@ -201,7 +201,7 @@ func (f *faults) aimedAt(node string, c template) template {
 // scenarioRound draws one of f.scenarios, which must not be empty, and returns the steps of one of its rounds. It
 // returns none if the scenario has to end a test, or if the system cannot take its steps.
 func (f *faults) scenarioRound() []schedule.Step {
-	s := pick(f.dice, f.scenarios)
+	s := f.dice.pick(f.scenarios)
 	// The length of the round is not needed, because the next round begins after the last of these steps has ended.
 	steps, _ := s.Round(schedule.Round{Nodes: f.nodes, Interval: f.scenarioInterval(), Random: f.Rand})
 	if s.Last || !f.canRunScenario(s.Name, steps) {
@@ -220,13 +220,13 @@ func (f *faults) withRaces(round []schedule.Step) []schedule.Step {
 	limit := schedule.Step{
 		Fault:  "cpu",
 		Target: schedule.All,
-		Params: schedule.Params{"cores": pick(f.dice, coresInRaces)},
+		Params: schedule.Params{"cores": f.dice.pick(coresInRaces)},
 		Entry:  f.entry,
 		Lane:   racesLane,
 	}
 	if !f.system.Leaderless && len(f.nodes) >= fewestNodesWithMinority && f.chance(racesOnLeaderOdds) {
 		limit.Target = schedule.Leader
-		limit.Params["cores"] = pick(f.dice, coresOfLeader)
+		limit.Params["cores"] = f.dice.pick(coresOfLeader)
 	}
 	// The round is postponed, so that the nodes are already slow when its first fault begins.
 	headStart := f.duration(f.election/4, f.election)
@@ -247,7 +247,7 @@ func (f *faults) withCrash(round []schedule.Step) []schedule.Step {
 	if i < 0 || len(templates) == 0 || !f.chance(crashInWorkOdds) {
 		return round
 	}
-	crash := pick(f.dice, templates).step()
+	crash := f.dice.pick(templates).step()
 	// The crash comes in the last millisecond of the step, when the node has had the most time to begin its work.
 	crash.At = round[i].At + round[i].Duration - time.Millisecond
 	crash.Duration = f.duration(time.Millisecond, f.election)

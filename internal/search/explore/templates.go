@@ -98,7 +98,7 @@ func (f *faults) vary(c template, when *schedule.Trigger) template {
 		// change all later draws.
 		value := f.duration(minDuration, maxDuration).String()
 		if param.Kind == schedule.Choice {
-			value = pick(f.dice, param.Allowed)
+			value = f.dice.pick(param.Allowed)
 		}
 		if changed := c.withParam(param.Name, value); f.isValid(changed, when) {
 			c = changed

@@ -53,7 +53,7 @@ func (f *faults) addLasting(t *Test, overtime time.Duration) {
 	if len(templates) == 0 || f.corrupts {
 		return
 	}
-	step := pick(f.dice, templates).step()
+	step := f.dice.pick(templates).step()
 	// The fault begins before the last phase ends, so that it meets the faults of that phase. A longer overlap would
 	// take too much of the test away from those, which then often find no quorum.
 	minOverlap, maxOverlap := f.election/4, min(6*f.election, f.timeLimit/2)
