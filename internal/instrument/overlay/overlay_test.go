@@ -5,14 +5,11 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
-
-	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 func generate(t *testing.T) *Overlay {
