@@ -89,6 +89,10 @@ func (*Assertions) Check(ctx context.Context, run *check.Run) check.Result {
 	case len(missed) > 0:
 		result.Summary += fmt.Sprintf("; %d not reached", len(missed))
 	}
+	if unreadable > 0 && result.Verdict == check.Valid {
+		result.Incomplete = true
+		result.Summary += ", but " + words.Plural(unreadable, "unreadable line") + " may have had a violation"
+	}
 	if table := assertionTable(violated, missed, unreadable); table != nil {
 		result.Evidence = table
 	}

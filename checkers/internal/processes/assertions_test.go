@@ -94,11 +94,11 @@ func TestTheLastLineOfAKilledProcessIsIgnored(t *testing.T) {
 	violation := evaluated("always", true, true, false, "m")
 	held := evaluated("always", true, true, true, "m")
 	r := new(Assertions).Check(context.Background(), asserted(t, held+violation[:len(violation)-9]))
-	if r.Verdict != check.Valid || r.Evidence != nil {
+	if r.Verdict != check.Valid || r.Incomplete || r.Evidence != nil {
 		t.Errorf("%s: %s, %+v", r.Verdict, r.Summary, r.Evidence)
 	}
 	r = new(Assertions).Check(context.Background(), asserted(t, violation[:len(violation)-9]+"\n"+held))
-	if table := check.Find[*check.Table](r); r.Verdict != check.Valid || table == nil || !strings.Contains(table.Text, "1 unreadable line") {
+	if table := check.Find[*check.Table](r); !r.Incomplete || table == nil || !strings.Contains(table.Text, "1 unreadable line") {
 		t.Errorf("an unreadable line before others: %s: %s, %+v", r.Verdict, r.Summary, table)
 	}
 }

@@ -60,12 +60,12 @@ func (h *History) withStatements(all []checkers.Checker) []checkers.Checker {
 			return all
 		}
 	}
-	const unchecked = "changes return the old or the new value, which is only checked for linearizable objects"
+	const uncheckedNote = "changes return the old or the new value, which is only checked for linearizable objects"
 	if h.report.Guessed != "" {
-		h.note(unchecked)
+		h.note(uncheckedNote)
 		return all
 	}
-	return append(all, undecidable{name: "results", why: unchecked + "; a --mapping can ignore it"})
+	return append(all, undecidable{name: "results", why: uncheckedNote + "; a --mapping can ignore it"})
 }
 
 func isStrict(promised consistency.Model) bool {
@@ -126,7 +126,7 @@ func (s *statedResults) Check(ctx context.Context, run *checkers.Run) checkers.R
 		return plain
 	case result.Verdict == checkers.Unknown && err == nil && h.report.Guessed != "":
 		h.note("the old and the new values in the results could not be judged: " + result.Summary)
-		return plain
+		return s.Limits.MarkIncomplete(plain)
 	case result.Verdict == checkers.Unknown:
 	case h.report.Guessed != "":
 		h.addDoubt(doubts.UncertainMeaning, s.Name(), "that assumes "+h.report.Guessed+

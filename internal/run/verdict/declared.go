@@ -17,7 +17,7 @@ type Declared struct {
 	Trace     bool // every node writes one
 	Swaps     bool // clients can compare and swap
 
-	// If one of these never matches, the run only gets advice.
+	// If one of these never matches, the run gets advice: see [unmatched].
 	StatusLeader, StatusTerm string // as they are written; empty: the file lacks them
 	LeaderLine               bool
 }
@@ -48,7 +48,9 @@ func (d Declared) judge(n usage, hasTraces bool) rundir.Features {
 type usage struct {
 	ok, writes, revisions                  int
 	swaps, swapped, refused, refusedInVain int
-	starvedSwaps                           int
+	// starvedSwaps counts the compare-and-swaps without an answer, and lostSwaps those of them that followed a successful
+	// write.
+	starvedSwaps, lostSwaps int
 }
 
 func usageOf(operations []histories.Operation) (n usage) {
@@ -90,6 +92,9 @@ func (n *usage) addSwap(op *histories.Operation, serves bool) {
 		}
 	case !serves || op.Returned < 0 || answers.Lost.MatchString(op.Error):
 		n.starvedSwaps++
+		if serves {
+			n.lostSwaps++
+		}
 		return
 	}
 	n.swaps++

@@ -4,15 +4,18 @@ import (
 	"bufio"
 	"os"
 	"regexp"
+	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // unmatched returns advice on the selectors of the system file that have found no leader or no term in a run whose
-// cluster has served.
-func unmatched(run *rundir.Run, o Options) (advice []string) {
-	var ok, answers, leaders, terms int
+// cluster has served. unused is one of them that has certainly kept a check from running, or "" if there is none.
+func unmatched(run *rundir.Run, o Options, results []checkers.Result) (advice []string, unused string) {
+	var ok, answers, terms int
+	leaders := make(map[string]bool)
 	for i := range run.History.Events {
 		e := &run.History.Events[i]
 		if e.Process >= 0 && e.Type == histories.OK {
@@ -28,7 +31,7 @@ func unmatched(run *rundir.Run, o Options) (advice []string) {
 		}
 		for _, status := range statuses {
 			if status.Role == "leader" {
-				leaders++
+				leaders[e.Node] = true
 			}
 			if status.Term > 0 {
 				terms++
@@ -36,21 +39,30 @@ func unmatched(run *rundir.Run, o Options) (advice []string) {
 		}
 	}
 	if ok < minSample {
-		return nil
+		return nil, ""
 	}
-	if d := o.Declared; d.StatusLeader != "" && answers > 0 && leaders == 0 {
-		advice = append(advice, "`status.leader` gave true for no node, so no fault can aim at the leader: compare "+
-			d.StatusLeader+" with a node's answer to `status`, in which the template finds the fields below .Answer")
+	addAdvice := func(isCertain bool, text string) {
+		advice = append(advice, text)
+		if isCertain {
+			unused = text
+		}
+	}
+	if d := o.Declared; d.StatusLeader != "" && answers > 0 && len(leaders) == 0 {
+		addAdvice(answers >= minSample, "`status.leader` gave true for no node, so no fault can aim at the leader: "+
+			"compare "+d.StatusLeader+" with a node's answer to `status`, in which the template finds the fields below "+
+			".Answer")
 	}
 	if d := o.Declared; d.StatusTerm != "" && answers > 0 && terms == 0 {
-		advice = append(advice, "`status.term` selected no term in any answer, so terms are not checked: compare "+
+		// The first term of a system may be 0, but two leaders need another one.
+		addAdvice(len(leaders) > 1, "`status.term` selected no term in any answer, so terms are not checked: compare "+
 			d.StatusTerm+" with a node's answer to `status`")
 	}
 	if o.Declared.LeaderLine && o.LeaderLine != nil && len(run.Logs) > 0 && !anyLineMatches(run.Logs, o.LeaderLine) {
-		advice = append(advice, "`leader-line` matches no line of any log, so it reveals no leader: compare "+
+		lacksLeaders := slices.ContainsFunc(results, func(r checkers.Result) bool { return r.Needs == checkers.NeedLeaders })
+		addAdvice(lacksLeaders, "`leader-line` matches no line of any log, so it reveals no leader: compare "+
 			o.LeaderLine.String()+" with nodes/*/db.log in the run directory")
 	}
-	return advice
+	return advice, unused
 }
 
 // anyLineMatches reports whether a pattern may match a line of one of the files.

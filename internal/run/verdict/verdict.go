@@ -45,11 +45,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	evidence.Known = o.Known.Has
 	j := &rundir.Judgement{Results: judgeWithDoubts(ctx, timed, Checkers(run, o))}
 	familiar := separateKnown(ctx, j.Results, timed, o)
-	for i, result := range j.Results {
-		if result.Incomplete { // The checker of a user may have set the field without asking its limits.
-			j.Results[i] = checkers.Limits{AllowIncomplete: o.AllowIncomplete}.MarkIncomplete(result)
-		}
-	}
+	decideIncomplete(j.Results, o)
 	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
 	addAnsweringLeaders(j.Results, events)
@@ -79,8 +75,10 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	}
 	allowForMount(j, run, evidence)
 	tried := newTrial(run, timed.timeline, o)
+	advice, unusedSelector := unmatched(run, o, j.Results)
 	if familiar.end == nil {
 		tried.addMissing(j)
+		tried.addOmission(j, unusedSelector)
 		tried.nameSlowClients(j)
 	} else {
 		waiveNeeds(j.Results)
@@ -96,7 +94,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	}
 	familiar.describe(j)
 	j.Warnings = warningsOf(j, timed, ruleOf(run))
-	j.Advice = append(unmatched(run, o), tried.adviceOnRefusals()...)
+	j.Advice = append(advice, tried.adviceOnRefusals()...)
 	j.Notes = append(j.Notes, j.Advice...)
 	if o.HasSystemFile {
 		j.Hint = hintFor(j, timed, o, listed)
