@@ -199,7 +199,12 @@ func readMatrix(args []string, system string) (*nightly.Matrix, error) {
 			"systems": []string{system}, "workloads": workloads,
 			"faults": []string{"partition", "pause", "kill", "partition pause kill"},
 		}}})
-		return nightly.Parse("--system", text)
+		matrix, err := nightly.Parse("--system", text)
+		if err != nil {
+			return nil, err
+		}
+		matrix.AllowsUnusedWorkloads = true
+		return matrix, nil
 	}
 	root, err := harness.SourceRoot()
 	if err != nil {

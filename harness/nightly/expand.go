@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -46,18 +47,24 @@ const defaultWithin = 5 * time.Minute
 const installed = "installed"
 
 // Expand returns the tests of the matrix in the order of the file, and the number of combinations
-// that a system does not support. A version that no system has, and an entry without a supported
-// combination, are errors.
+// that a system does not support. Skipping those must not leave out all that the user has asked for, so it is an error
+// if an entry, or one of its systems or versions, has no test. A workload only needs a test in some entry, because
+// entries often share one list of workloads.
 func (m *Matrix) Expand() (tests []Test, leftOut int, err error) {
 	if m.searched != nil {
 		return m.searched.tests(m.Budget), 0, nil
 	}
+	var skipped []skippedTest
 	for i := range m.Tests {
-		some, out, err := m.expand(&m.Tests[i])
+		supported, unsupported, err := m.expand(&m.Tests[i])
 		if err != nil {
 			return nil, 0, err
 		}
-		tests, leftOut = append(tests, some...), leftOut+out
+		tests = append(tests, supported...)
+		skipped = append(skipped, unsupported...)
+	}
+	if err := m.checkWorkloads(tests, skipped); err != nil {
+		return nil, 0, err
 	}
 	known, err := m.knownBugs()
 	if err != nil {
@@ -78,36 +85,71 @@ func (m *Matrix) Expand() (tests []Test, leftOut int, err error) {
 				"the name of a test in this matrix, or a pattern (checker nightly --list prints the names)")
 		}
 	}
-	return tests, leftOut, nil
+	return tests, len(skipped), nil
+}
+
+// A skippedTest is a combination that its system does not support.
+type skippedTest struct {
+	combination combination
+	why         *harness.UsageError
+}
+
+// checkWorkloads rejects a workload that the matrix names, but that none of its tests has.
+func (m *Matrix) checkWorkloads(tests []Test, skipped []skippedTest) error {
+	if m.AllowsUnusedWorkloads {
+		return nil
+	}
+	isUsed := lists.Set(lists.Map(tests, func(t Test) string { return t.Plan.Workload }))
+	for _, s := range skipped {
+		if workload := s.combination[2]; s.why.Key == "workload" && workload.Line > 0 && !isUsed[workload.Value] {
+			return m.reject(workload.Line, &harness.UsageError{
+				Reason: fmt.Sprintf("no test has the workload %s, so remove it: %s", workload.Value, s.why.Reason),
+			})
+		}
+	}
+	return nil
+}
+
+// checkBudget rejects a test that no night could start, because it would not end within the budget.
+func (m *Matrix) checkBudget(tests []Test) error {
+	for _, t := range tests {
+		if !t.fillsNight && t.Plan.TimeLimit >= m.Budget {
+			return m.reject(t.line, &harness.UsageError{Reason: fmt.Sprintf(
+				"no night can run the test %s, because it takes %s and the budget is %s: raise the budget, shorten the "+
+					"test, or select other tests with --only", t.Name, t.Plan.TimeLimit, m.Budget)})
+		}
+	}
+	return nil
 }
 
 // combination has a system, a version, a workload, faults and a cluster.
 type combination [5]*yaml.Node
 
-func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
+func (m *Matrix) expand(e *entry) (tests []Test, skipped []skippedTest, err error) {
 	base := harness.DefaultPlan()
 	if err := m.override(&base, &m.Plan); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	if err := m.override(&base, &e.Plan); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	if err := m.check(e); err != nil {
-		return nil, 0, err
+		return nil, nil, err
 	}
 	if base.SystemFile != "" {
 		base.System = plankey.SystemOfFile
 	}
-	lists := [5][]yaml.Node{
+	axes := [5][]yaml.Node{
 		values(e.Systems, base.System), values(e.Versions, installed), values(e.Workloads, base.Workload),
 		values(e.Faults, strings.Join(base.Nemesis, " ")), values(e.Clusters, base.Cluster),
 	}
-	if err := m.checkExcept(e, lists); err != nil {
-		return nil, 0, err
+	if err := m.checkExcept(e, axes); err != nil {
+		return nil, nil, err
 	}
 	supported := make(map[*yaml.Node]bool) // versions that a system has
+	isTested := make(map[*yaml.Node]bool)  // systems with a test
 	var unsupported *harness.UsageError    // the last combination that was skipped
-	for c := range product(lists) {
+	for c := range product(axes) {
 		if e.excludes(c) {
 			supported[c[1]] = true
 			continue
@@ -117,6 +159,7 @@ func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
 		switch err := test.Plan.Validate(); {
 		case err == nil:
 			supported[c[1]] = true
+			isTested[c[0]] = true
 			for nth := range repetitions(e) {
 				if repetitions(e) > 1 {
 					test.Nth = nth + 1
@@ -126,16 +169,16 @@ func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
 		case errors.As(err, &invalid) && isUnsupported(invalid):
 			supported[c[1]] = supported[c[1]] || invalid.Key == "workload" // the version is validated first
 			unsupported = invalid
-			leftOut++
+			skipped = append(skipped, skippedTest{c, invalid})
 		case errors.As(err, &invalid):
-			return nil, 0, fmt.Errorf("%w (test %s)", m.reject(m.lineOf(e, invalid.Key, c), invalid), test.Name)
+			return nil, nil, fmt.Errorf("%w (test %s)", m.reject(m.lineOf(e, invalid.Key, c), invalid), test.Name)
 		default:
-			return nil, 0, err
+			return nil, nil, err
 		}
 	}
-	for i := range lists[1] {
-		if version := &lists[1][i]; !supported[version] && unsupported != nil {
-			return nil, 0, m.invalid(cmp.Or(version.Line, e.line), "versions", version.Value,
+	for i := range axes[1] {
+		if version := &axes[1][i]; !supported[version] && unsupported != nil {
+			return nil, nil, m.invalid(cmp.Or(version.Line, e.line), "versions", version.Value,
 				"a release of one of the systems ("+unsupported.Reason+")")
 		}
 	}
@@ -144,9 +187,16 @@ func (m *Matrix) expand(e *entry) (tests []Test, leftOut int, err error) {
 		if unsupported != nil {
 			why = unsupported.Error()
 		}
-		return nil, 0, m.reject(e.line, &harness.UsageError{Reason: "the entry has no test that can run: " + why})
+		return nil, nil, m.reject(e.line, &harness.UsageError{Reason: "the entry has no test that can run: " + why})
 	}
-	return tests, leftOut, nil
+	for _, s := range skipped {
+		if system := s.combination[0]; !isTested[system] {
+			return nil, nil, m.reject(cmp.Or(system.Line, e.line), &harness.UsageError{
+				Reason: fmt.Sprintf("the entry has no test that can run with %s: %v", system.Value, s.why),
+			})
+		}
+	}
+	return tests, skipped, nil
 }
 
 func (m *Matrix) check(e *entry) error {

@@ -40,6 +40,9 @@ type Matrix struct {
 	Keep       Keep          `yaml:"keep"`
 	// Shard limits the tests to a part of the matrix.
 	Shard Shard `yaml:"-"`
+	// AllowsUnusedWorkloads is true if the matrix was generated with all workloads, so that nobody has asked for one
+	// that its system lacks.
+	AllowsUnusedWorkloads bool `yaml:"-"`
 
 	path     string
 	searched *searchedSystem // replaces Tests; nil unless the matrix is from Searches
@@ -130,7 +133,7 @@ func newMatrix(file string) *Matrix {
 func Parse(file string, data []byte) (*Matrix, error) {
 	m := newMatrix(file)
 	var document yamlfile.Root
-	if err := yamlfile.DecodeFirst(file, data, &document); err != nil && !errors.Is(err, io.EOF) {
+	if err := yamlfile.Decode(data, &document); err != nil && !errors.Is(err, io.EOF) {
 		return nil, m.syntaxError(err)
 	}
 	if document.Node == nil {
@@ -212,7 +215,7 @@ func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error 
 	fields := make(map[string]reflect.Type)
 	var names []string
 	for field := range kind.Fields() {
-		if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" {
+		if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" && name != "-" {
 			fields[name], names = field.Type, append(names, name)
 		}
 	}

@@ -61,8 +61,11 @@ func TestAnInvalidMatrixIsReportedWithItsLine(t *testing.T) {
 		oneTest + "quarantine:\n- {tests: raftnode-*, issue: 'https://example.org'}":      `:3: missing until`,
 		oneTest + "quarantine:\n- {tests: raftnode-*, until: 2026-12-31}":                 `:3: missing issue`,
 		oneTest + "quarantine:\n- {tests: etcd-*, until: 2026-12-31, issue: 'https://x'}": `:3: invalid value "etcd-*" for tests`,
-		"budget: 0\n" + oneTest:               `:1: invalid value "0" for budget: want a duration`,
-		"tests:\n- systems: raftnode":         `:2: invalid value "raftnode" for systems: want a list, such as [raftnode]`,
+		"budget: 0\n" + oneTest:       `:1: invalid value "0" for budget: want a duration`,
+		"tests:\n- systems: raftnode": `:2: invalid value "raftnode" for systems: want a list, such as [raftnode]`,
+		oneTest + "---\n" + oneTest:   "begins a second document",
+		"tests:\n- systems: [redis-sentinel]\n  workloads:\n  - register\n  - queue": ":5: no test has the workload queue",
+		"tests:\n- workloads: [queue]\n  systems:\n  - etcd\n  - redis-sentinel":     ":5: the entry has no test that can run with redis-sentinel",
 		"tests: all":                          `:1: invalid value "all" for tests: want a list`,
 		"plan: {time-limit: -5s}\n" + oneTest: `:1: invalid value "-5s" for time-limit`,
 		"tests:\n- faults: [none, kill]\n  except:\n  - {faults: [kil]}": `:4: invalid value "kil" for except: want one of none, kill`,
@@ -75,6 +78,37 @@ func TestAnInvalidMatrixIsReportedWithItsLine(t *testing.T) {
 		var wrong *harness.UsageError
 		if !errors.As(err, &wrong) || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "m.yaml") || strings.Contains(err.Error(), "yaml.Node") {
 			t.Errorf("%s\ngives %v\nwant %s", text, err, want)
+		}
+	}
+}
+
+func TestEntriesMayShareWorkloadsThatSomeSystemsLack(t *testing.T) {
+	tests, leftOut, err := parsed(t, `
+tests:
+- {systems: [redis-sentinel], workloads: &both [register, queue]}
+- {systems: [etcd], workloads: *both}
+`).Expand()
+	if err != nil || len(tests) != 3 || leftOut != 1 {
+		t.Errorf("%d tests and %d left out, want 3 and 1: %v", len(tests), leftOut, err)
+	}
+}
+
+func TestATestThatNoNightCouldStartIsRefused(t *testing.T) {
+	const quick = "budget: 10m\ntests:\n- {name: quick, faults: [kill]}\n"
+	for _, c := range []struct {
+		entry, only string
+		isRefused   bool
+	}{
+		{"- {plan: {time-limit: 9m}}", "*", false},
+		{"- {plan: {time-limit: 10m}}", "*", true},
+		{"- {explore: 1h}", "*", true},
+		{"- {explore: 1h}", "*-quick", false},
+	} {
+		_, _, err := Tests(parsed(t, quick+c.entry), []string{c.only}, 1)
+		_, isUsage := errors.AsType[*harness.UsageError](err)
+		isRefused := isUsage && strings.Contains(err.Error(), ":4: no night can run the test")
+		if isRefused != c.isRefused || err != nil && !isRefused {
+			t.Errorf("%s with --only %s: got %v, want a refusal: %t", c.entry, c.only, err, c.isRefused)
 		}
 	}
 }

@@ -121,7 +121,7 @@ func (j *job) announce() {
 }
 
 // Tests returns the tests of a matrix whose names match a pattern, in the order of a seed, and the
-// number of unsupported combinations.
+// number of unsupported combinations. It returns a usage error if one of them is too long for the budget.
 func Tests(m *Matrix, only []string, seed uint64) ([]Test, int, error) {
 	all, leftOut, err := m.Expand()
 	if err != nil {
@@ -133,6 +133,9 @@ func Tests(m *Matrix, only []string, seed uint64) ([]Test, int, error) {
 	if len(tests) == 0 {
 		return nil, 0, harness.InvalidValue("--only", strings.Join(only, ","),
 			"patterns that match a test, such as 'etcd-*' (checker nightly --list prints the names)")
+	}
+	if err := m.checkBudget(tests); err != nil {
+		return nil, 0, err
 	}
 	tests, err = m.Shard.part(tests)
 	return shuffle(tests, seed), leftOut, err
@@ -174,6 +177,9 @@ func open(ctx context.Context, o Options) (*job, error) {
 	r := j.record
 	r.Runs, r.Matrix, r.Only, r.Seed, r.Budget = asGiven, o.Matrix.path, j.Only, j.Seed, o.Matrix.Budget
 	r.Machine, r.Capsize, r.LeftOut, r.Ended, r.Notes = describeMachine(), harness.Version(), leftOut, time.Time{}, nil
+	if searched := o.Matrix.searched; searched != nil {
+		r.Notes = searched.notes()
+	}
 	r.Shard = o.Matrix.Shard.String()
 	r.Job = reports.JobOf(os.Getenv, j.dir)
 	r.Format = recordFormat

@@ -262,9 +262,6 @@ func TestNoRunExceedsTheBudget(t *testing.T) {
 		if n, _ = w.night(t.Context(), many, func(o *Options) { o.Parallel = 3 }); n.Ran() != 16 || w.most != 3 {
 			t.Errorf("%d tests, %d at a time", n.Ran(), w.most)
 		}
-		if n, _ = w.night(t.Context(), "budget: 1s\n"+oneTest); n.Status != 2 {
-			t.Errorf("a nightly run without tests has status %d", n.Status)
-		}
 	})
 }
 

@@ -53,6 +53,20 @@ func (s *searchedSystem) tests(budget time.Duration) []Test {
 	return tests
 }
 
+// notes says why the night has no search in virtual time, if the system cannot run there on this machine.
+func (s *searchedSystem) notes() []string {
+	if _, err := s.virtualPlan(); err != nil {
+		return []string{fallbackNote(systemName(s.plan), err.Error())}
+	}
+	return nil
+}
+
+// fallbackNote tells the user that a system was tested only with real processes.
+func fallbackNote(system, why string) string {
+	return fmt.Sprintf("%s could not be tested in virtual time, so the night relies on real processes: %s",
+		system, text.Short(reports.Lines(why), maxReason))
+}
+
 // virtualPlan returns the plan of the search in virtual time. Its error says why the system cannot run there.
 func (s *searchedSystem) virtualPlan() (harness.Plan, error) {
 	simulated := s.plan
@@ -76,17 +90,15 @@ func (j *job) withFallback(t Test, r result) result {
 	if !t.isOptional || r.outcome != reports.Failed && r.outcome != reports.Unknown {
 		return r
 	}
-	why := text.Short(reports.Lines(r.why), maxReason)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.record.Notes = append(j.record.Notes, fmt.Sprintf(
-		"%s could not be tested in virtual time, so the night relies on real processes: %s", t.System, why))
-	return result{why: why, took: r.took}
+	j.record.Notes = append(j.record.Notes, fallbackNote(t.System, r.why))
+	return result{why: text.Short(reports.Lines(r.why), maxReason), took: r.took}
 }
 
-// searchOf returns the search of a plan. Its name does not have the directory of a working copy, because that may
-// differ from night to night.
-func searchOf(plan harness.Plan, set plankey.Set) Test {
+// systemName names the system of a plan. It does not have the directory of a working copy, because that may differ from
+// night to night.
+func systemName(plan harness.Plan) string {
 	system := plan.System
 	if plan.SystemFile != "" {
 		system = files.SafeName(stem(plan.SystemFile), "._-", '_')
@@ -94,6 +106,12 @@ func searchOf(plan harness.Plan, set plankey.Set) Test {
 	if plan.SystemVersion != "" && !workcopy.Is(plan.SystemVersion) {
 		system += "-" + files.SafeName(plan.SystemVersion, "._-", '_')
 	}
+	return system
+}
+
+// searchOf returns the search of a plan.
+func searchOf(plan harness.Plan, set plankey.Set) Test {
+	system := systemName(plan)
 	plan.Name = system + "-explore"
 	if plan.Cluster != "local" {
 		plan.Name += "-" + plan.Cluster

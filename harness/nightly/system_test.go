@@ -80,3 +80,19 @@ func TestAShortNightUsesOnlyRealProcesses(t *testing.T) {
 		}
 	})
 }
+
+// The supervisor refuses a system with an image when its plan is validated, as it refuses any system on arm64.
+func TestANightSaysWhyItHasNoSearchInVirtualTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBuggy(t)
+		if night, _ := b.night("No failure."); len(night.Notes) > 0 {
+			t.Errorf("a system that can be simulated has the notes %q", night.Notes)
+		}
+		file := filepath.Join(b.dir, "store.yaml")
+		text, err := os.ReadFile(file)
+		b.must(err)
+		b.must(os.WriteFile(file, []byte(strings.Replace(string(text), "\npackage:", "\nimage: a:1\n#", 1)), 0o644))
+		_, dir := b.night("No failure.")
+		b.wantInFiles(dir, []string{pageFile, "summary.md"}, "store could not be tested in virtual time")
+	})
+}
