@@ -60,3 +60,28 @@ func TestASavedTestIsUnknownWhileTheCheckOfItsFailureIsLost(t *testing.T) {
 		}
 	}
 }
+
+func TestNeitherOtherRunsNorVariantsMakeUpForAnUndecidedRun(t *testing.T) {
+	for undecided, want := range map[int]harness.Status{
+		0: harness.StatusValid, maxUndecidedRuns - 1: harness.StatusValid, maxUndecidedRuns: harness.StatusUnknown,
+	} {
+		suite := Suite{Corpus: t.TempDir(), Runs: t.TempDir(), Repeat: 3, Out: io.Discard}
+		runs := 0
+		suite.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
+			if command[0] == "explore" {
+				return harness.StatusValid, publish.Exploration(plan.Runs, &reports.Exploration{
+					Name: plan.Name, Started: time.Now().Add(time.Second), Tests: 300, Decided: 300,
+				})
+			}
+			runs++
+			if runs > 2 && runs <= 2+undecided {
+				return harness.StatusUnknown, nil
+			}
+			return harness.StatusValid, nil
+		}
+		got := suite.Run(t.Context(), []regress.Saved{{Name: "."}})[0]
+		if got.Status != want || want == harness.StatusValid && runs != suite.Repeat+undecided {
+			t.Errorf("with %d undecided runs of %d: got %+v, want %s", undecided, runs, got, want)
+		}
+	}
+}

@@ -74,28 +74,53 @@ func (s Suite) Run(ctx context.Context, tests []regress.Saved) []Result {
 	return results
 }
 
-// repeat runs a test until it finds a violation, at most s.Repeat times.
+// maxUndecidedRuns is the number of undecided runs at which a test is unknown, unless more runs than that are wanted.
+const maxUndecidedRuns = 5
+
+// repeat runs a test until it finds a violation, or until s.Repeat runs are decided. The user has asked for these runs,
+// so neither the other runs nor the variants make up for an undecided one.
 func (s Suite) repeat(ctx context.Context, test regress.Saved, counted *tally.Tally) error {
 	command := "run"
 	if test.Plan.Cluster == virtual.Cluster {
 		command = "simulate"
 	}
-	for run := 1; run <= s.Repeat && counted.Count(tally.Violation) == 0 && ctx.Err() == nil; run++ {
-		fmt.Fprintf(s.Out, "\n%s, run %d of %d:\n", test.Name, run, s.Repeat)
+	undecided := 0
+	for counted.Tests() < s.Repeat && counted.Count(tally.Violation) == 0 && ctx.Err() == nil {
+		if undecided == max(maxUndecidedRuns, s.Repeat) {
+			reason := fmt.Sprintf("%d of its %d runs were undecided", undecided, undecided+counted.Tests())
+			counted.Obstruct(harness.StatusUnknown, reason)
+			break
+		}
+		fmt.Fprintf(s.Out, "\n%s, run %d of %d:\n", test.Name, counted.Tests()+1, s.Repeat)
 		status, err := s.Checker(ctx, test.Plan, command)
 		if err != nil {
 			return err
 		}
-		counted.Add(tally.OutcomeOf(status), 1)
+		outcome := tally.OutcomeOf(status)
 		judgement, err := rundir.LoadJudgement(rundir.Directory(filepath.Join(test.Plan.Runs, "latest")))
 		if err == nil && judgement.Status == status { // without symbolic links only the status is known
 			counted.Heed(tally.Classify(judgement))
+			// Once the bug is fixed, a fault may wait for an event that no longer occurs. The variants test the faults.
+			if outcome == tally.Undecided && isJudged(judgement) {
+				outcome = tally.Calm
+			}
+		}
+		if outcome == tally.Undecided {
+			undecided++
+		} else {
+			counted.Add(outcome, 1)
 		}
 		if test.Plan.Cluster == virtual.Cluster { // the same seed would give the same run
 			test.Plan.Seed++
 		}
 	}
 	return nil
+}
+
+// isJudged reports whether every checker has passed a run, although its faults may have tested nothing.
+func isJudged(j *rundir.Judgement) bool {
+	outcome := tally.Classify(j, rundir.NeedFaults).Outcome
+	return outcome == tally.Passed || outcome == tally.Calm
 }
 
 // vary adds variants to the tally of a test that has passed, and returns a remark for its verdict.
