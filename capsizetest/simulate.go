@@ -1,6 +1,7 @@
 package capsizetest
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,9 +16,9 @@ import (
 // Simulate is "checker simulate --system path": it builds the Go package that a system file names, and searches for
 // bugs in virtual time. It fails the test unless the verdict is valid.
 //
-// The search takes the budget, and as long again to shrink a failure. The first build adds a minute or two. The
-// functions can change the plan: a value that they change is the same in all tests, and the others vary. In short mode
-// the test is skipped.
+// The search takes the budget, and as long again to shrink a failure. With a budget of 0 it takes a minute, or longer
+// if it needs that to try every rule of Raft. The first build adds a minute or two. The functions can change the plan:
+// a value that they change is the same in all tests, and the others vary. In short mode the test is skipped.
 func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*harness.Plan)) {
 	t.Helper()
 	if testing.Short() {
@@ -35,7 +36,9 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 		t.Fatal(err)
 	}
 	defer virtual.EndSimulators()
-	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: budget, Shrink: budget, Out: t.Output()})
+	limit := cmp.Or(budget, time.Minute)
+	search := hunt.Exploration{Plan: plan, Budget: limit, TriesAllRules: budget == 0, Shrink: limit, Out: t.Output()}
+	result, err := hunt.Explore(t.Context(), search)
 	var text strings.Builder
 	if err == nil {
 		err = result.WriteText(&text, false)

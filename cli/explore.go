@@ -26,7 +26,8 @@ func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 		Short: "Search for bugs with many different tests",
 		Long: `Measure the system, and then run many short, different tests until one finds a
 violation or the budget is used up. Repeat and shrink each failure, and print
-its report and the command that runs it. See docs/explore.md.
+its report and the command that runs it. Without --budget, the search first
+tries every rule of Raft, however long that takes. See docs/explore.md.
 
 checker simulate is this search in virtual time. checker nightly --search is
 this search with a memory of the failures of earlier nights.
@@ -173,6 +174,7 @@ func completeExploration(cmd *cobra.Command, workers *workerOptions, o *hunt.Exp
 		return harness.InvalidValue("--variants", o.Tests, "a number of tests, such as 100")
 	}
 	o.Near = o.Tests > 0
+	o.TriesAllRules = !cmd.Flags().Changed("budget")
 	o.Shard, o.Shards = shard.Nth, shard.Of
 	plan, set, err := resolveWithKeys(cmd)
 	o.Plan = plan

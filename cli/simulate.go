@@ -47,8 +47,9 @@ func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 failure exactly. A Go program runs in one process, much faster than in real
 time. Any other Linux program runs under a supervisor, one thread at a time.
 
---system names your system file or a built-in system, which runs unchanged. If
-you set --seeds without --budget, the search has no time limit. Its page is
+--system names your system file or a built-in system, which runs unchanged.
+Without --budget, the search first tries every rule of Raft, however long that
+takes, or runs all of --seeds if you set that. Its page is
 <runs>/explore/<time>/index.html. See docs/virtual-time.md.
 
 Without --system, the command simulates Capsize's own reference node, once for
@@ -57,7 +58,7 @@ docs/simulate.md.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are decided like any search, which docs/explore.md describes.`,
-		Example: `  # Search your own program for a minute
+		Example: `  # Try the rules on your own program, and search it for about a minute
   checker simulate --system mine.yaml
 
   # Search a release of etcd
@@ -138,7 +139,7 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 // rejectUnused returns an error if the user has passed one of these flags, or the flag of a key that does not apply to
 // this kind of simulation.
 func rejectUnused(cmd *cobra.Command, kind plankey.Trait, flags ...string) error {
-	tolerated := []string{plankey.SSHConfig.Name} // every release has accepted it
+	var tolerated []string
 	if kind == plankey.InProgram {
 		tolerated = append(tolerated, plankey.NodeBinary.Name) // the supervisor runs it
 	}

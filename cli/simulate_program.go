@@ -64,7 +64,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	printWarnings(cmd, &plan)
 	o := hunt.Exploration{
 		Plan: plan, IsSet: from.set.HasNamed, Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
-		Parallel: f.parallel, Collect: f.collect, Base: f.base,
+		Parallel: f.parallel, Collect: f.collect, Base: f.base, TriesAllRules: !hasFlag("budget"),
 	}
 	switch {
 	case f.debug && !repeats:

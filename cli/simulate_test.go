@@ -119,3 +119,18 @@ func TestAPlanOfAnotherVersionRunsWithAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestASimulationRefusesTheFlagsOfSSH(t *testing.T) {
+	for _, flag := range []string{"--ssh-config", "--ssh-key"} {
+		for _, system := range []string{"--seed=1", "--system=etcd"} {
+			root := newRoot(new(harness.Status))
+			root.SetOut(io.Discard)
+			root.SetErr(io.Discard)
+			root.SetArgs([]string{"simulate", "--runs", t.TempDir(), system, flag, "file"})
+			err := root.ExecuteContext(t.Context())
+			if err == nil || !strings.Contains(err.Error(), flag+" has no effect") {
+				t.Errorf("%s with %s: got %v, want a refusal", flag, system, err)
+			}
+		}
+	}
+}

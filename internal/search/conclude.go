@@ -18,6 +18,10 @@ type conclusion struct {
 	ledger  *ledger
 	// changed has the changed lines of the program, or is nil.
 	changed *changes.Set
+	// namedRules has the names with which the user has selected the rules.
+	namedRules []string
+	// undecidedRules names the rules whose runs were undecided in all attempts.
+	undecidedRules []string
 	// ignoresIndexes is true if a test has refuted the indexes in the statuses.
 	ignoresIndexes bool
 	// hasPreloaded is true if a test has begun with a large state.

@@ -10,7 +10,8 @@ import (
 )
 
 // calibrateBesideRules calibrates the search. As soon as the system has served, it also starts the scripts that need no
-// measured time. If the system turns out not to replace its leader, it cancels them, and no further rule runs.
+// measured time. If the system turns out not to replace its leader, it cancels them, and no further rule runs,
+// unless the search must try all rules.
 func (s *search) calibrateBesideRules(ctx context.Context) error {
 	ruleSource := s.driver.rules
 	scriptsCtx, cancelScripts := context.WithCancel(ctx)
@@ -21,7 +22,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	defer close(calibrated)
 	var starting sync.WaitGroup
 	startEarlyRules := func() {
-		maxEarlyRules := int(s.subject.Budget / budgetPerEarlyRule)
+		maxEarlyRules := int(s.subject.Limit() / budgetPerEarlyRule)
 		for range maxEarlyRules {
 			if !ruleSource.HasEarly() || !s.runner.testers.awaitRoom(admissionCtx) {
 				return
@@ -46,7 +47,7 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 
 	s.ledger.mu.Lock()
 	defer s.ledger.mu.Unlock()
-	runsRules := err == nil && (s.subject.OnlyRules != nil || s.subject.HasScripts())
+	runsRules := err == nil && (s.subject.RunsAllRules() || s.subject.HasScripts())
 	ruleSource.EndCalibration(runsRules, hasServed)
 	if !runsRules {
 		cancelScripts()

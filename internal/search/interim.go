@@ -69,10 +69,7 @@ func (l *ledger) interimResult() *reports.Exploration {
 	if len(result.Failures) == 0 {
 		result.Headline = "No violation in " + reports.Plural(result.Tests, "test")
 	}
-	result.Headline += " so far, after " + inSeconds(result.Spent)
-	if l.subject.OnlyRules == nil && l.subject.Tests == 0 {
-		result.Headline += " of " + inSeconds(l.subject.Budget)
-	}
+	result.Headline += " so far, after " + inSeconds(result.Spent) + l.ofLimit()
 	for i := range result.Failures {
 		result.Failures[i].Run = l.result.Failures[i].Run
 	}

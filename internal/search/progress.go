@@ -47,11 +47,7 @@ func (l *ledger) progressLine() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	elapsed := inSeconds(time.Since(l.subject.Started))
-	line := fmt.Sprintf("%s of %s  ", elapsed, inSeconds(l.subject.Budget))
-	if l.subject.OnlyRules != nil || l.subject.Tests > 0 {
-		// Such a search ends after a number of tests, so its budget means nothing.
-		line = fmt.Sprintf("%s  ", elapsed)
-	}
+	line := elapsed + l.ofLimit() + "  "
 	if l.subject.Left() < 0 {
 		return line + "waiting for the last tests"
 	}
@@ -64,6 +60,16 @@ func (l *ledger) progressLine() string {
 	}
 	counts = append(counts, reports.Plural(l.coverage.States, "state"), reports.Plural(len(l.result.Failures), "failure"))
 	return line + strings.Join(counts, ", ")
+}
+
+// ofLimit returns a phrase such as " of 60 s" that follows the elapsed time. It is empty while the search must complete
+// its rules or a number of tests, because the budget then means nothing.
+func (l *ledger) ofLimit() string {
+	awaitsRules := l.subject.OnlyRules != nil || l.subject.TriesAllRules && l.subject.Limit() == noBudget
+	if awaitsRules || l.subject.Tests > 0 {
+		return ""
+	}
+	return " of " + inSeconds(l.subject.Limit())
 }
 
 // inSeconds formats a duration for a message. Below two minutes it gives whole seconds, and from there on it is like

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -31,6 +32,7 @@ func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration
 	if err != nil {
 		return nil, err
 	}
+	o.namedRules = names
 	return runRules(ctx, o, selected)
 }
 
@@ -81,8 +83,27 @@ func selectRules(names []string) ([]rules.Rule, error) {
 	}), nil
 }
 
-// concludeRules adds the failures to the checklist. If the rules are all that the search has tested, too few that held
-// make it unknown. If a calibrated search has neither a checklist nor a failure, it counts the rules that could have
+// runAllRules runs the rules of a calibrated search without other tests between them, and waits for them. If other
+// tests follow, it then gives those their time.
+func (s *search) runAllRules(ctx, budget context.Context) error {
+	if budget.Err() == nil {
+		s.estimateRules()
+	}
+	// An undecided rule waits again when its test ends, which can be after the phase has found no further rule.
+	for range rulelist.MaxAttempts {
+		if err := s.driver.run(ctx, budget, s.driver.rulesAlone()); err != nil {
+			return err
+		}
+	}
+	if s.subject.TriesAllRules {
+		// Drawn tests find bugs that no script does, so slow rules must not take all of their time.
+		s.subject.SetLimit(max(s.subject.Budget, time.Since(s.subject.Started)+s.subject.Budget/2))
+	}
+	return nil
+}
+
+// concludeRules adds the failures to the checklist. If the search is meant to run all its rules, it is unknown unless
+// they were tested. If a calibrated search has neither a checklist nor a failure, it counts the rules that could have
 // been tested.
 func (c *conclusion) concludeRules() {
 	result := &c.ledger.result
@@ -91,9 +112,38 @@ func (c *conclusion) concludeRules() {
 		applies := func(rule rules.Rule) bool { return c.subject.WhyUntestable(rule) == "" }
 		result.RulesLeftOut = len(lists.Filter(rules.All, applies))
 	}
-	if c.subject.OnlyRules != nil && !countRules(result.Rules).IsEnough() && len(result.Failures) == 0 {
-		c.ledger.tally.Obstruct(harness.StatusUnknown, "Too few rules were reached")
+	if !c.subject.RunsAllRules() || len(result.Failures) > 0 {
+		return
 	}
+	if reason := c.whyRulesFallShort(); reason != "" {
+		c.ledger.tally.Obstruct(harness.StatusUnknown, reason)
+	}
+}
+
+// whyRulesFallShort says why a checklist without a violation does not allow the verdict valid, or returns "". It
+// tolerates a few scripts that have missed their situations, because a correct system may avoid those, and the checkers
+// have judged the runs all the same.
+func (c *conclusion) whyRulesFallShort() string {
+	lines := c.ledger.result.Rules
+	counted := countRules(lines)
+	// A search also accepts systems without elections, or without any applicable rule, whose scripts reach little.
+	mustReach := c.subject.OnlyRules != nil || c.subject.HasScripts() && counted.NotReached > 0
+	untried := lists.Filter(lines, func(line reports.Rule) bool { return line.NotTried })
+	missed := slices.IndexFunc(lines, func(line reports.Rule) bool {
+		isMissed := line.Result == reports.RuleNotReached && !line.NotTried && line.Lack == ""
+		return isMissed && slices.Contains(c.namedRules, line.Name)
+	})
+	switch {
+	case c.subject.TriesAllRules && len(untried) > 0:
+		return "Stopped early, before " + reports.Plural(len(untried), "rule") + " had been tried"
+	case mustReach && !counted.IsEnough():
+		return "Too few rules were reached"
+	case len(c.undecidedRules) > 0:
+		return fmt.Sprintf("All %d runs of %s were undecided", rulelist.MaxAttempts, lists.And(c.undecidedRules))
+	case missed >= 0:
+		return "The rule " + lines[missed].Name + " was not reached"
+	}
+	return ""
 }
 
 // countRules counts the results of the rules that decide whether enough of a checklist has held.

@@ -56,6 +56,10 @@ type Options struct {
 
 	// Budget is the time for the calibration and the tests. Building the system does not count.
 	Budget time.Duration
+	// TriesAllRules is true if Budget is only a default, which must not keep a rule from being tried. The search then
+	// begins like [Rules], and the other tests get the rest of Budget, but at least half of it. It has no effect if Tests
+	// or the keys that the user has fixed exclude scripts.
+	TriesAllRules bool
 	// Shrink is the further time for repeating, shrinking and varying failures. With 0 they are only reported.
 	Shrink time.Duration
 	// Parallel is the number of concurrent tests. With 0 there is one for each processor, and more while the machine has
@@ -106,6 +110,8 @@ type Options struct {
 
 	// onlyRules has the rules that [Rules] has selected. It is nil in a search with drawn tests.
 	onlyRules []rules.Rule
+	// namedRules has the names of the rules and topics with which the user has selected them.
+	namedRules []string
 }
 
 // search connects the steps of a search in progress. No step refers back to it.
@@ -211,16 +217,21 @@ func (s *search) runTests(ctx context.Context) error {
 
 	err := s.calibrateBesideRules(budget)
 	// The timer is set only now, because the first test of the calibration may outlast the budget.
-	defer time.AfterFunc(s.subject.Left(), expire).Stop()
-	if err == nil && s.subject.OnlyRules == nil {
+	timer := time.AfterFunc(s.subject.Left(), expire)
+	defer timer.Stop()
+	if err == nil && s.subject.RunsAllRules() {
+		err = s.runAllRules(ctx, budget)
+		if s.subject.OnlyRules != nil {
+			return err
+		}
+		timer.Reset(s.subject.Left())
+	}
+	if err == nil {
 		err = s.runner.testSizes(ctx)
 	}
 	if err != nil {
 		// Early rules may still run, so the driver below must wait for them before the error is returned.
 		stop()
-	}
-	if s.subject.OnlyRules != nil && budget.Err() == nil {
-		s.estimateRules()
 	}
 	// The lock is needed because early rules may still run.
 	s.ledger.mu.Lock()
@@ -293,6 +304,10 @@ func newSearch(o Options) *search {
 
 // newSearchOf connects the steps for a subject, which replaces the plan and the limits of the options.
 func newSearchOf(o Options, subj *subject.Subject) *search {
+	if o.TriesAllRules && !o.Near && subj.OnlyRules == nil && subj.AllowsScripts() {
+		subj.TriesAllRules = true
+		subj.SetLimit(noBudget)
+	}
 	s := &search{options: o, subject: subj, ledger: newLedger(subj, o)}
 	s.options.Parallel, s.followsLoad = s.concurrency()
 	judgedAtOnce := s.options.Parallel
@@ -441,6 +456,9 @@ func (s *search) describeLimit() string {
 	if s.subject.Tests > 0 {
 		return reports.Plural(s.subject.Tests, "test")
 	}
+	if s.subject.TriesAllRules {
+		return inSeconds(s.subject.Budget) + ", or longer if the rules need it"
+	}
 	return inSeconds(s.subject.Budget)
 }
 
@@ -450,6 +468,8 @@ func (s *search) conclusion() *conclusion {
 		subject:        s.subject,
 		ledger:         s.ledger,
 		changed:        s.changed,
+		namedRules:     s.options.namedRules,
+		undecidedRules: s.driver.rules.Undecided(),
 		ignoresIndexes: s.runner.ignoresIndexes.Load(),
 		hasPreloaded:   s.driver.drawn.HasPreloaded(),
 	}

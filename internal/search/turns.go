@@ -59,13 +59,7 @@ func (d *driver) phases() []phase {
 	}
 
 	// The rules come first, because each reaches a situation that drawn tests seldom meet.
-	withRules := phase{
-		continues: func(int) bool { return true },
-		main:      []turn{{source: d.rules, isDue: always, elections: ruleElections}},
-	}
-	if d.subject.OnlyRules != nil {
-		return []phase{withRules}
-	}
+	withRules := d.rulesAlone()
 	// The rules may take the whole budget, so some drawn tests and the cells with public bugs begin between them.
 	withRules.extra = slices.Concat([]turn{
 		{source: d.drawn, isDue: d.isDrawnTestDue, elections: ruleElections},
@@ -87,6 +81,14 @@ func (d *driver) phases() []phase {
 		}, rare),
 	}
 	return []phase{withRules, afterRules}
+}
+
+// rulesAlone returns a phase in which only the rules run.
+func (d *driver) rulesAlone() phase {
+	return phase{
+		continues: func(int) bool { return true },
+		main:      []turn{{source: d.rules, isDue: always, elections: ruleElections}},
+	}
 }
 
 // always makes a turn due in every round.

@@ -156,7 +156,7 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 			s.driver.rules.EndCalibration(isListed, hasServed)
 			s.estimateRules()
 			d := withoutCluster(t, s)
-			if err := d.run(t.Context(), budget, d.phases()...); err != nil {
+			if err := d.run(t.Context(), budget, d.rulesAlone()); err != nil {
 				t.Fatal(err)
 			}
 			s.conclusion().noteRulesLeft()

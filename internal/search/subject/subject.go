@@ -75,6 +75,10 @@ type Subject struct {
 	// Budget is the time from Started for the calibration and the tests.
 	Budget  time.Duration
 	Started time.Time
+	// TriesAllRules is true if the rules come first in a search with drawn tests, and Budget does not limit them.
+	TriesAllRules bool
+	// overtime is the [time.Duration] by which the search outlasts Budget for the sake of the rules.
+	overtime atomic.Int64
 	// Tests is the number of tests that the user has asked for, or 0 for as many as the budget allows.
 	Tests int
 	// Shard, from 1, selects one of Shards disjoint sequences of tests.
@@ -164,8 +168,18 @@ func (s *Subject) NextSeed() uint64 {
 	return first + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
 }
 
-// Left returns the rest of the budget, which is negative while the last tests end.
-func (s *Subject) Left() time.Duration { return s.Budget - time.Since(s.Started) }
+// RunsAllRules reports whether the search runs its rules before any other test, and is meant to finish them.
+func (s *Subject) RunsAllRules() bool { return s.OnlyRules != nil || s.TriesAllRules }
+
+// Limit returns the time from Started at which the tests end. It is Budget unless [Subject.SetLimit] has changed it.
+func (s *Subject) Limit() time.Duration { return s.Budget + time.Duration(s.overtime.Load()) }
+
+// SetLimit moves the end of the tests. The shares of the sources still follow from Budget. It may be called while tests
+// run.
+func (s *Subject) SetLimit(limit time.Duration) { s.overtime.Store(int64(limit - s.Budget)) }
+
+// Left returns the time until the limit, which is negative while the last tests end.
+func (s *Subject) Left() time.Duration { return s.Limit() - time.Since(s.Started) }
 
 // ChangedKeys returns the keys of a plan that have another value than by default.
 func ChangedKeys(plan harness.Plan) plankey.Set {

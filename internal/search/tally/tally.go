@@ -2,7 +2,7 @@
 // "checker simulate", simulation.Test and nightly runs add their tests to a [Tally], and the tallies of workers are
 // merged.
 //
-// A violation makes a search invalid, whatever else has happened. Without one, a search is valid only if more than half
+// A violation makes a search invalid, whatever else has happened. Without one, a search is valid only if enough
 // of its tests were decided, the harness has failed in none of them, and nothing else stands in the way. The status of
 // the verdict does not depend on the order of the tests, or on how they were divided among workers.
 package tally
@@ -160,6 +160,18 @@ func (t *Tally) Tests() int { return t.decided() + t.counts[Undecided] + t.count
 // decided returns the number of tests that have passed or have found a violation.
 func (t *Tally) decided() int { return t.counts[Passed] + t.counts[Calm] + t.counts[Violation] }
 
+// minSystematic is the number of undecided tests from which their share is no longer a matter of chance.
+const minSystematic = 10
+
+// hasDecidedEnough reports whether the decided tests can stand for the search. Nobody has asked for a particular drawn
+// test, so a few undecided ones only make the sample smaller. But if many are undecided, a whole kind of test probably
+// is, and so is any bug that needs it. The user has accepted the tests with known findings.
+func (t *Tally) hasDecidedEnough() bool {
+	unexplained := t.counts[Undecided] - t.knownTests
+	isSystematic := unexplained >= minSystematic && 4*unexplained > t.Tests()
+	return 2*t.decided() > t.Tests() && !isSystematic
+}
+
 // Verdict decides the search.
 func (t *Tally) Verdict() Verdict { return t.qualified(t.decide()) }
 
@@ -170,7 +182,6 @@ func (t *Tally) decide() Verdict {
 	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })
 	doubt := t.doubt()
 	mostWereCutOff := 2*t.cutOffTests > t.Tests()
-	mostWereDecided := 2*t.decided() > t.Tests()
 	switch {
 	case t.counts[Violation] > 0:
 		return Verdict{rundir.StatusInvalid, fmt.Sprintf("A violation in %d of %s", t.counts[Violation], tests)}
@@ -186,7 +197,7 @@ func (t *Tally) decide() Verdict {
 	case mostWereCutOff:
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too little was tested: known findings cut off %d of %s",
 			t.cutOffTests, tests)}
-	case !mostWereDecided:
+	case !t.hasDecidedEnough():
 		return Verdict{rundir.StatusUnknown, fmt.Sprintf("Too few tests were decided: %d of %d", t.decided(), t.Tests())}
 	case t.counts[Passed] == 0:
 		return Verdict{rundir.StatusUnknown, "Too little was tested: no test with a fault was decided"}

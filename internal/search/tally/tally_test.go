@@ -25,6 +25,8 @@ func TestTheVerdictOfATally(t *testing.T) {
 		"one decided test of a thousand":    {counts: counts{Passed: 1, Undecided: 999}, want: unknown},
 		"half of the tests decided":         {counts: counts{Passed: 5, Undecided: 5}, want: unknown},
 		"more than half decided":            {counts: counts{Passed: 4, Calm: 2, Undecided: 5}, want: valid},
+		"a third of many undecided":         {counts: counts{Passed: 20, Undecided: 10}, want: unknown},
+		"a quarter of many undecided":       {counts: counts{Passed: 30, Undecided: 10}, want: valid},
 		"no fault":                          {counts: counts{Calm: 9}, want: unknown},
 		"a lost node":                       {counts: counts{Passed: 999, Failed: 1}, want: failed},
 		"a lost node and an interruption":   {counts: counts{Passed: 9, Failed: 1}, obstacle: unknown, want: failed},
@@ -140,5 +142,14 @@ func TestTheVerdictDoesNotDependOnTheDivisionAmongWorkers(t *testing.T) {
 		if !seen[status] {
 			t.Errorf("no seed has given the status %s, want at least one", status)
 		}
+	}
+}
+
+func TestTestsThatAKnownFindingLeavesUndecidedMayExceedAQuarter(t *testing.T) {
+	tally := Tally{knownTests: 5}
+	tally.Add(Passed, 20)
+	tally.Add(Undecided, 12)
+	if got := tally.Verdict(); got.Status != rundir.StatusValid {
+		t.Errorf("the verdict is %+v, want valid", got)
 	}
 }

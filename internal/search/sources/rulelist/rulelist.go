@@ -16,6 +16,10 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
+// MaxAttempts is how often a search that runs all its rules plays a script whose runs are undecided. One such run can
+// be an accident, but several show that the rule cannot be checked.
+const MaxAttempts = 3
+
 // Source has the rules of a search, or of its shard.
 type Source struct {
 	subject *subject.Subject
@@ -30,6 +34,8 @@ type Source struct {
 	byName map[string]listedRule
 	// waiting has the rules that have not begun, in the order in which they are to run.
 	waiting []listedRule
+	// undecidedRuns counts, for each rule, the runs that have reached its situation but have no verdict.
+	undecidedRuns map[string]int
 	// isListed is true once the calibration has shown that the result has a checklist.
 	isListed bool
 }
@@ -37,8 +43,11 @@ type Source struct {
 // New returns the source of a search that is not calibrated yet. It passes remarks about the system to note, and the
 // result of each rule to onResult.
 func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.Rule, reports.RuleResult)) *Source {
-	s := &Source{subject: subj, note: note, onResult: onResult, byName: make(map[string]listedRule)}
-	s.lines, s.waiting = newChecklist(s.ownRules(), subj.OnlyRules != nil)
+	s := &Source{
+		subject: subj, note: note, onResult: onResult,
+		byName: make(map[string]listedRule), undecidedRuns: make(map[string]int),
+	}
+	s.lines, s.waiting = newChecklist(s.ownRules(), subj.RunsAllRules())
 	for _, rule := range s.waiting {
 		s.byName[rule.Name] = rule
 	}
@@ -115,9 +124,11 @@ func (s *Source) TestOf(name string) *trial.Test {
 }
 
 // scriptTest returns the test of a rule, which is usable only if the system supports it. Its seed depends on the
-// position of the rule among all rules, so it is the same in whichever shard or order the rule runs.
+// position of the rule among all rules, so it is the same in whichever shard or order the rule runs. Each further
+// attempt has another one.
 func (s *Source) scriptTest(rule rules.Rule) (trial.Test, schedule.Support) {
 	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == rule.Name })
+	position += s.undecidedRuns[rule.Name] * len(rules.All)
 	return s.subject.ScriptTest(rule, s.subject.Plan.Seed+subject.FirstRuleSeed+uint64(position))
 }
 
@@ -157,6 +168,12 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	}
 	s.measureKeysLag(o)
 	s.onResult(rule.Rule, line.Result)
+	if reach.Why == "" && line.Lack == "" && isUnexplained(o) && s.subject.RunsAllRules() {
+		s.undecidedRuns[rule.Name]++
+		if s.undecidedRuns[rule.Name] < MaxAttempts {
+			s.waiting = append(s.waiting, rule)
+		}
+	}
 	switch {
 	case reach.Why == "" || o.AffectsResult():
 		return sources.Count
@@ -167,6 +184,18 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 		// The checklist already says that this run has tested nothing.
 		return sources.Discard
 	}
+}
+
+// isUnexplained reports whether a test is undecided although it has run to its end, and has met neither a violation nor
+// a finding that the user has accepted.
+func isUnexplained(o *trial.Outcome) bool {
+	return !o.Decided() && !o.Interrupted && !o.HasKnown() && o.Violation(nil) == nil
+}
+
+// Undecided returns the names of the rules that have reached their situations in all attempts, but without a verdict.
+func (s *Source) Undecided() []string {
+	names := lists.Map(s.lines, func(line reports.Rule) string { return line.Name })
+	return lists.Filter(names, func(name string) bool { return s.undecidedRuns[name] >= MaxAttempts })
 }
 
 // Report adds the checklist. A rule for which there was no time is untried, unless it does not apply anyway.

@@ -7,6 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -168,6 +170,33 @@ func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
 			o := subjecttest.Ran(t, "")
 			o.Test = *next
 			s.Observe(o)
+		}
+	}
+}
+
+func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
+	for undecided, wantRuns := range map[int]int{0: 1, 1: 2, MaxAttempts: MaxAttempts} {
+		subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+		rule, _ := rules.Named("log-is-repaired")
+		subj.OnlyRules = []rules.Rule{rule}
+		s := newSource(subj)
+		seeds := make(map[uint64]bool)
+		for next, _ := s.Next(); next != nil; next, _ = s.Next() {
+			result := checkers.Result{Verdict: checkers.Valid}
+			if len(seeds) < undecided {
+				result.Verdict = checkers.Unknown
+			}
+			seeds[next.Plan.Seed] = true
+			o := subjecttest.Ran(t, "", result)
+			o.Test = *next
+			o.Run.History = []histories.Event{
+				{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptReached},
+			}
+			s.Observe(o)
+		}
+		hasHeld := s.lines[0].Result == reports.RuleHeld
+		if len(seeds) != wantRuns || hasHeld != (undecided < MaxAttempts) || hasHeld != (len(s.Undecided()) == 0) {
+			t.Errorf("with %d undecided runs, %d seeds have run, and the rule is %s", undecided, len(seeds), s.lines[0].Result)
 		}
 	}
 }
