@@ -24,11 +24,8 @@ func (c *check) findFinalPolls(ops []histories.Operation) {
 	var all []*rereading
 	for i := range ops {
 		op := &ops[i]
-		returned, _ := op.Output.Micros()
-		for _, m := range returned {
-			if m.F == Poll && op.Final && op.Type == histories.OK && m.Value.IsNil() {
-				c.log(m.Key).ended[op.Node]++
-			}
+		if op.Final && op.Type == histories.OK {
+			c.collectFinal(op)
 		}
 		asked, _ := op.Input.Micros()
 		switch r := consumers[op.Process]; {
@@ -55,6 +52,34 @@ func (c *check) findFinalPolls(ops []histories.Operation) {
 			}
 		}
 	}
+}
+
+// collectFinal records how far a successful final poll has read each log, and whether it has found the end.
+func (c *check) collectFinal(op *histories.Operation) {
+	hasMessages := make(map[string]bool)
+	for _, e := range entries(op.Output, Poll) {
+		hasMessages[e.key] = true
+		l := c.log(e.key)
+		l.finalEnd = max(l.finalEnd, e.offset+1)
+	}
+	returned, _ := op.Output.Micros()
+	for _, m := range returned {
+		if m.F != Poll || !m.Value.IsNil() {
+			continue
+		}
+		l := c.log(m.Key)
+		l.ended[op.Node]++
+		if hasMessages[m.Key] {
+			l.reread = op
+		}
+	}
+}
+
+// hasShrunk reports whether a message was polled, but the final polls found the log to end before it on every node. A
+// log may drop its oldest messages, but not its newest. That is no proof of a loss, because a node may show a message
+// late, and the final polls wait only for messages that no client has polled.
+func (l *log) hasShrunk() bool {
+	return l.reread != nil && l.highest >= l.finalEnd && l.furthest.Returned < l.reread.Invoked
 }
 
 // rewound returns the keys that an assignment polls from the beginning.

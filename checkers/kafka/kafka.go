@@ -21,6 +21,7 @@ package kafka
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -43,7 +44,7 @@ const (
 const rebalance = "rebalance"
 
 // Checker checks all logs of a history. Its result is incomplete if an acknowledged message was never polled, and the
-// history does not show whether it is lost.
+// history does not show whether it is lost, or if the final polls no longer find the last messages of a log.
 type Checker struct{ Limits checkers.Limits }
 
 // Name is "kafka".
@@ -65,12 +66,16 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		c.collectCommitted(&ops[i])
 	}
 	c.findFinalPolls(ops)
+	var shrunk []string
 	for _, key := range slices.Sorted(maps.Keys(c.logs)) {
 		if ctx.Err() != nil {
 			return checkers.Result{Verdict: checkers.Unknown, Summary: "the check was interrupted"}
 		}
 		c.logs[key].number()
 		c.checkLog(key, c.logs[key])
+		if c.logs[key].hasShrunk() {
+			shrunk = append(shrunk, key)
+		}
 	}
 	c.checkOrders(ops)
 	c.checkCycles(ops)
@@ -78,11 +83,18 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		c.found.Count("messages sent at the end and not polled", c.unpolled)
 	}
 	result := c.found.Result()
-	if c.unpolled > 0 && result.Verdict == checkers.Valid {
+	switch {
+	case result.Verdict != checkers.Valid:
+		return result
+	case len(shrunk) > 0:
+		result.Summary = fmt.Sprintf("no final poll returned the message at offset %d of %s, which an earlier poll had "+
+			"returned, so it may be lost: %s", c.logs[shrunk[0]].highest, shrunk[0], result.Summary)
+	case c.unpolled > 0:
 		result.Summary = "no final polls show whether the last messages are lost: " + result.Summary
-		return k.Limits.MarkIncomplete(result)
+	default:
+		return result
 	}
-	return result
+	return k.Limits.MarkIncomplete(result)
 }
 
 // operations is [histories.Operations], but keeps the output of transactions that did not succeed.
@@ -122,6 +134,10 @@ type log struct {
 	highest   int64                          // that offset; -1: none
 	ended     map[string]int                 // node to the number of final polls that found the end
 	drained   *histories.Operation           // see [check.findFinalPolls]; nil: none
+	// finalEnd is the offset behind the highest one that a final poll has returned, or 0 if none has returned any.
+	finalEnd int64
+	// reread is the last final poll that has returned messages and then found the end, or nil if there is none.
+	reread *histories.Operation
 }
 
 // pollers are the operations that returned a message.

@@ -125,3 +125,25 @@ func TestEachViolationIsFoundBesideWhatIsAllowed(t *testing.T) {
 
 // lenient accepts a history whose last messages were never polled, so that a test needs no final polls.
 var lenient = Checker{Limits: checkers.Limits{AllowIncomplete: true}}
+
+func TestALogWhoseLastMessageIsGoneAtTheEndIsNotValid(t *testing.T) {
+	const (
+		polled = two + `2 poll ok [["poll","k",0]] [["poll","k",[0,5]],["poll","k",[3,6]]]` + "\n"
+		short  = `*3 poll ok [["poll","k",0]] [["poll","k",[0,5]],["poll","k",null]]` + "\n"
+		whole  = `*4 poll ok [["poll","k",0]] [["poll","k",[0,5]],["poll","k",[3,6]],["poll","k",null]]` + "\n"
+	)
+	for name, c := range map[string]struct {
+		final string
+		want  checkers.Verdict
+	}{
+		"on every node":                {short + short, checkers.Unknown},
+		"on a node that lags":          {whole + short, checkers.Valid},
+		"the oldest one is dropped":    {`*3 poll ok [["poll","k",0]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Valid},
+		"the poll ends before the log": {`*3 poll ok [["poll","k",0]] [["poll","k",[0,5]]]`, checkers.Valid},
+	} {
+		result := Checker{}.Check(t.Context(), &checkers.Run{History: historyOf(t, polled+c.final)})
+		if result.Verdict != c.want {
+			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
+		}
+	}
+}
