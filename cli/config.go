@@ -201,6 +201,7 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	case system > systemFile && plan.System != plankey.SystemOfFile:
 		plan.SystemFile = ""
 	}
+	from.applySavedRelease(&plan)
 	plan.Relocate(harness.Directory(filepath.Dir(file)))
 	named := plan.System
 	readyLimit := plan.ReadyLimit
@@ -250,6 +251,22 @@ type sources struct {
 	set          plankey.Set // the keys that any of them has
 	file         string      // the configuration file
 	systemIsFile bool        // the key system named the system file
+}
+
+// applySavedRelease gives a plan the release that its saved file has run, unless the user has chosen another release,
+// system or program.
+func (s *sources) applySavedRelease(plan *harness.Plan) {
+	if s.origin(plankey.SystemVersion) > byFile || !rundir.IsSavedPlan(s.file) {
+		return
+	}
+	saved, err := harness.LoadPlan(s.file)
+	if err != nil {
+		return // A user has edited the file, and it is read as any other configuration.
+	}
+	plan.SystemVersion = ""
+	if plan.System == saved.System && plan.NodeBinary == saved.NodeBinary {
+		plan.SystemVersion = saved.SystemVersion
+	}
 }
 
 // origin is where a value was set. A greater one overrides a lesser one.

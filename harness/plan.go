@@ -218,9 +218,9 @@ func (p *Plan) Faultless() bool {
 	return p.Schedule == "" && (len(p.Nemesis) == 0 || p.Nemesis[0] == "none")
 }
 
-// Save writes the plan as YAML.
+// Save writes the plan as YAML. The file names the release of a built-in system even if that is the default.
 func (p *Plan) Save(path string) error {
-	return rundir.SavePlan(path, p, p.runner().command(path))
+	return rundir.SavePlan(path, new(p.withRelease()), p.runner().command(path))
 }
 
 // LoadPlan reads a plan that Save wrote. Keys that were added since have their defaults.
@@ -236,6 +236,9 @@ func LoadPlan(path string) (Plan, error) {
 	if rundir.PredatesRequiredFaults(path) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 		plan.RequireComplete = new(false) // Its release accepted every incomplete check.
+	}
+	if rundir.IsSavedPlan(path) {
+		plan.KeepFormerRelease()
 	}
 	return plan, nil
 }

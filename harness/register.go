@@ -70,7 +70,9 @@ type System struct {
 	isExercise bool
 	// hasWorkingCopies is true if a version can also be a directory with the source: see package workcopy.
 	hasWorkingCopies bool
-	// simulatedVersion is the default release in virtual time. A library takes its release from its node's go.mod.
+	// release is the default release. It is empty if the system has no releases, or runs the one that is installed.
+	release string
+	// simulatedVersion is the default release of a server in virtual time.
 	simulatedVersion string
 	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.
 	reuse func(ctx context.Context, p *Plan) (systems.System, error)

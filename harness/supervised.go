@@ -322,7 +322,7 @@ func (p *resolvedPlan) supervisedSystemFile(createsData bool) ([]byte, error) {
 // supervisedPlan returns the plan of the copy.
 func (p *resolvedPlan) supervisedPlan() Plan {
 	usual := DefaultPlan()
-	plan := p.Plan
+	plan := p.withRelease()
 	plan.Name = "supervised"
 	plan.Runs = job.Root
 	plan.Cluster = "local"

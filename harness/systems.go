@@ -69,8 +69,8 @@ var systemsByName = newRegistry("system", map[string]System{
 		Client: always(nats.Client()), Version: versionOf(nats.Module), New: makeNATS, ServeWithin: slowElection,
 		Copies: nats.MaxReplicas, Groups: func(p *Plan) (systems.Groups, error) { return nats.Groups(p.Groups), nil },
 		Source: nats.Source, Simulated: nats.Simulated, hasWorkingCopies: true, maxPutSize: 512 << 10,
-		simulatedVersion: nats.Release,
-		sizes:            []int{3, nats.MaxReplicas}, // otherwise a node has no replica, and the states cannot be compared
+		release: nats.Release, simulatedVersion: nats.Release,
+		sizes: []int{3, nats.MaxReplicas}, // otherwise a node has no replica, and the states cannot be compared
 	},
 	"ovsdb": {Client: always(ovsdb.Client()), New: makeOVSDB(ovsdb.Options{}), ServeWithin: slowElection},
 	"ovsdb-plain": {
@@ -79,7 +79,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"redis-sentinel": {Client: always(redis.Client()), New: makeRedis, AppliedTerm: true},
 	"rqlite": {
 		Client: clientOfSpec(rqlite.Spec), Version: rqlite.ValidVersion, New: makeRqlite, ServeWithin: slowElection,
-		Vary: varyOfSpec(sync.OnceValues(rqlite.Spec)), hasWorkingCopies: true,
+		Vary: varyOfSpec(sync.OnceValues(rqlite.Spec)), hasWorkingCopies: true, release: rqlite.Release,
 	},
 	"zookeeper": {
 		Client: always(zookeeper.Client()), New: makeZooKeeper, AppliedTerm: true, ServeWithin: slowElection,
@@ -224,7 +224,7 @@ func makeRedis(ctx context.Context, p *Plan) (systems.System, error) {
 func librarySystem(l library.Library, simulated systems.Simulated) System {
 	return System{
 		Client:  clientOfSpec(l.Spec),
-		Version: versionOf(l.Module), hasWorkingCopies: true, isLibrary: true,
+		Version: versionOf(l.Module), hasWorkingCopies: true, isLibrary: true, release: l.Release,
 		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
 		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),

@@ -88,7 +88,7 @@ func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*virtua
 	}
 	registered := p.system
 	setup := p.setup()
-	setup.Version = cmp.Or(setup.Version, registered.simulatedVersion)
+	setup.Version = cmp.Or(setup.Version, registered.simulatedVersion, registered.release)
 	system, err := virtual.NewSystem(registered.Simulated, setup, p.nodeNames())
 	if err != nil {
 		return nil, nil, err

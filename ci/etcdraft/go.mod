@@ -1,6 +1,6 @@
 module github.com/capsize-raft/capsize/ci/etcdraft
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/capsize-raft/capsize v0.0.0
@@ -8,6 +8,6 @@ require (
 	google.golang.org/protobuf v1.36.12
 )
 
-require github.com/klauspost/compress v1.20.3 // indirect
+require github.com/klauspost/compress v1.21.1 // indirect
 
 replace github.com/capsize-raft/capsize => ../..

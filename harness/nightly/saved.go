@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -98,7 +99,7 @@ func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	}
 	failure := outcome.Failure()
 	test := reports.SavedTest{
-		Plan: string(text), HasFaults: failure.HadFaults, LostChecks: failure.LostChecks,
+		Plan: string(text) + encodeRelease(plan), HasFaults: failure.HadFaults, LostChecks: failure.LostChecks,
 		Known: lists.Map(outcome.Judgement.Known, entryOf), Findings: saveFindings(outcome.Judgement.Results),
 	}
 	if plan.Faultless() {
@@ -146,6 +147,9 @@ func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Direc
 	if err := decodeOwnKeys(test.Plan, &plan); err != nil {
 		return plan, fmt.Errorf("read its plan: %w", err)
 	}
+	if err := restoreRelease(test.Plan, &plan); err != nil {
+		return plan, fmt.Errorf("read its release: %w", err)
+	}
 	if err := restoreSecrets(plan.Settings, tonight.Settings); err != nil {
 		return plan, err
 	}
@@ -170,6 +174,33 @@ func decodeOwnKeys(text string, plan *harness.Plan) error {
 		return err
 	}
 	return yaml.Unmarshal(own, plan)
+}
+
+// taggedRelease matches the only versions that a record may choose. Any other one could name a directory, or a commit of
+// a stranger's fork.
+var taggedRelease = lazy.Compile(`^v\d+\.\d+\.\d+$`)
+
+// encodeRelease returns the line by which a saved test names its release. The value is empty if it has none.
+func encodeRelease(plan harness.Plan) string {
+	return fmt.Sprintf("%s: %q\n", plankey.SystemVersion.Name, taggedRelease.FindString(plan.SystemVersion))
+}
+
+// restoreRelease keeps a saved test on the release in which it has failed, unless tonight's plan chooses the program.
+// Otherwise a failure would be called gone only because the default release has changed.
+func restoreRelease(text string, plan *harness.Plan) error {
+	var saved struct {
+		Release *string `yaml:"system-version"`
+	}
+	if err := yaml.Unmarshal([]byte(text), &saved); err != nil {
+		return err
+	}
+	switch {
+	case saved.Release == nil:
+		plan.KeepFormerRelease()
+	case plan.SystemVersion == "" && plan.NodeBinary == "" && plan.SystemFile == "":
+		plan.SystemVersion = taggedRelease.FindString(*saved.Release)
+	}
+	return nil
 }
 
 // restoreSecrets replaces each masked setting of a saved test by tonight's setting with that name.

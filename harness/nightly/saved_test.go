@@ -19,6 +19,32 @@ func TestARecordChoosesNoPrograms(t *testing.T) {
 	}
 }
 
+func TestAFailureKeepsItsReleaseUnlessTheNightChoosesOne(t *testing.T) {
+	b := newBuggy(t)
+	plan := harness.DefaultPlan()
+	plan.Runs = b.runs
+	plan.Name = "store"
+	plan.System = "nats"
+	plan.SystemVersion = "v2.12.9"
+	saved, err := saveTest(b.writeRun(plan, "invalid"))
+	b.must(err)
+	for _, c := range []struct{ saved, tonight, want string }{
+		{saved.Plan, "", "v2.12.9"},
+		{saved.Plan, "v2.14.7", "v2.14.7"},
+		{"seed: 7", "", "v2.15.3"}, // Records did not name the release while this one was the default.
+		{"seed: 7", "v2.14.7", "v2.14.7"},
+		{`system-version: ""`, "", ""},
+		{"system-version: /other/source", "", ""},
+		{"system-version: v2.0.0-20250101000000-0123456789ab", "", ""},
+	} {
+		plan.SystemVersion = c.tonight
+		restored, err := restoreTest(reports.SavedTest{Plan: c.saved}, plan, harness.Directory(t.TempDir()))
+		if err != nil || restored.SystemVersion != c.want {
+			t.Errorf("%+v has the release %q: %v", c, restored.SystemVersion, err)
+		}
+	}
+}
+
 func TestASecretSettingComesFromTheNightAndNotFromTheRecord(t *testing.T) {
 	b := newBuggy(t)
 	plan := harness.DefaultPlan()

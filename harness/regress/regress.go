@@ -94,6 +94,7 @@ func parse(name, dir string, data []byte) (Case, error) {
 		c.Plan.Schedule = filepath.Join(dir, c.Plan.Schedule)
 	}
 	c.Plan.ResolveSystem(dir)
+	c.Plan.KeepFormerRelease()
 	if err := c.Plan.Validate(); err != nil {
 		return c, fmt.Errorf("plan: %w", err)
 	}
@@ -118,6 +119,7 @@ func (c Case) ControlPlan() harness.Plan {
 		plan.System, plan.SystemVersion = c.Control.System, ""
 	}
 	plan.SystemVersion = cmp.Or(c.Control.SystemVersion, plan.SystemVersion)
+	plan.KeepFormerRelease()
 	plan.NodeEnv = slices.Concat(plan.NodeEnv, c.Control.NodeEnv)
 	return plan
 }

@@ -77,6 +77,7 @@ func loadPlan(dir string) (harness.Plan, error) {
 	}
 	plan.ResolveSystem(dir)
 	plan.LocateWorkingCopy(dir)
+	plan.KeepFormerRelease() // The user may have removed the comments by which LoadPlan recognizes a saved plan.
 	plan.Name = "regress-" + files.SafeName(filepath.Base(dir), "._-", '_')
 	return plan, plan.Validate()
 }

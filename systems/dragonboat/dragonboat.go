@@ -17,7 +17,7 @@ var groupsFile []byte
 // Library is dragonboat with the key-value store of node/.
 var Library = library.Library{
 	Name: "dragonboat", Module: "github.com/lni/dragonboat/v4", Node: "systems/dragonboat/node", File: file,
-	GroupsFile: groupsFile, SingleChanges: true,
+	Release: "v4.0.0-20250723143628-076c7f6497dc", GroupsFile: groupsFile, SingleChanges: true,
 	Habits: library.Habits{
 		"backlog":            {"0s", "0s", "0s", "200ms", "1500ms"}, // the stalls of its leaders are not shortened
 		"pre-vote":           {"true", "true", "false"},             // the library does not allow a mixture

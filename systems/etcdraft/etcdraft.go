@@ -28,7 +28,7 @@ var Library = library.Library{
 		// Most tests have streams, which are faster. They are not the default, so that saved tests keep their histories.
 		"streams": append([]string{"false"}, slices.Repeat([]string{"true"}, 15)...),
 	},
-	ReleaseOf: releaseOf,
+	Release: "v3.7.0", ReleaseOf: releaseOf,
 }
 
 // releaseOf recognizes the API of v3.6 by the package that has generated its messages.

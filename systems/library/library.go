@@ -29,6 +29,8 @@ type Library struct {
 	Module string // such as github.com/hashicorp/raft
 	Node   string // directory of the node's module in Capsize's source tree
 	File   []byte // system.yaml; store.yaml is appended to it
+	// Release is the default release, which the go.mod of the node requires.
+	Release string
 	// GroupsFile has the keys that replace those of the other files if a node has several Raft groups.
 	GroupsFile []byte
 	// Habits are those that only this node has, or that have other values in it.
@@ -39,6 +41,9 @@ type Library struct {
 	WithoutLeaderLine *regexp.Regexp
 	// ReleaseOf returns the release whose API a working copy has, or "" for that of the node's go.mod. It may be nil.
 	ReleaseOf func(dir string) string
+	// Companions returns the other modules of the node whose versions must change for a release, each as PATH@VERSION.
+	// It may be nil.
+	Companions func(release string) []string
 }
 
 //go:embed store.yaml
@@ -48,7 +53,7 @@ var storeFile []byte
 type Options struct {
 	Source  string // directory of Capsize's source tree
 	Binary  string // path of a built node; empty: build it
-	Version string // of the library, such as v1.7.3, or the absolute path of its source; empty: as in go.mod
+	Version string // of the library, such as v1.7.3, or the absolute path of its source; empty: the default
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file and for its [Habits].
 	Settings string
 	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
@@ -132,13 +137,18 @@ func (l Library) Simulated(setup systems.Setup) (systems.System, systems.Groups,
 }
 
 func (l Library) node(root, version string) release.Node {
-	dir := filepath.Join(root, filepath.FromSlash(l.Node))
-	if !workcopy.Is(version) {
-		return release.Node{Name: l.Name, Dir: dir, Module: l.Module, Version: version}
+	node := release.Node{Name: l.Name, Dir: filepath.Join(root, filepath.FromSlash(l.Node)), Module: l.Module}
+	switch {
+	case workcopy.Is(version):
+		node.WorkingCopy = version
+		if l.ReleaseOf != nil {
+			node.Version = l.ReleaseOf(version)
+		}
+	case version != l.Release: // A saved plan names the default release, and must get the same program.
+		node.Version = version
 	}
-	node := release.Node{Name: l.Name, Dir: dir, Module: l.Module, WorkingCopy: version}
-	if l.ReleaseOf != nil {
-		node.Version = l.ReleaseOf(version)
+	if node.Version != "" && l.Companions != nil {
+		node.Companions = l.Companions(node.Version)
 	}
 	return node
 }

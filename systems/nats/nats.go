@@ -35,7 +35,7 @@ type Options struct {
 }
 
 // Release is the default release.
-const Release = "v2.15.3"
+const Release = "v2.15.4"
 
 // Module is the Go module of the server.
 const Module = "github.com/nats-io/nats-server/v2"

@@ -19,16 +19,18 @@ import (
 //go:embed system.yaml
 var file []byte
 
+// Release is the default release.
+const Release = "v8.43.4"
+
 const (
-	program  = "rqlited"
-	module   = "github.com/rqlite/rqlite/v8"
-	standard = "v8.36.0" // the default release
+	program = "rqlited"
+	module  = "github.com/rqlite/rqlite/v8"
 )
 
 // Options select the rqlite to run.
 type Options struct {
 	Binary  string // path of the program; empty: build Version
-	Version string // a release, or the absolute path of a working copy; the default is v8.36.0
+	Version string // a release, or the absolute path of a working copy; the default is Release
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
 	Settings string
 }
@@ -55,9 +57,9 @@ func New(ctx context.Context, options Options) (systems.System, error) {
 	return command.New(ctx, spec)
 }
 
-// Source returns the source of a release; the default is the standard release.
+// Source returns the source of a release; the default is [Release].
 func Source(version string) release.Source {
-	version = cmp.Or(version, standard)
+	version = cmp.Or(version, Release)
 	return release.Source{Name: program, Module: module, Version: version, Package: module + "/cmd/rqlited", C: true}
 }
 
@@ -69,7 +71,7 @@ func ValidVersion(version string) error {
 		return workcopy.Check(version, module)
 	}
 	if !versionForm.MatchString(version) {
-		return fmt.Errorf("want a release of rqlite 8, such as %s, or a directory", standard)
+		return fmt.Errorf("want a release of rqlite 8, such as %s, or a directory", Release)
 	}
 	return nil
 }

@@ -113,7 +113,7 @@ func TestANodeReportsItsRoleAndItsState(t *testing.T) {
 }
 
 func TestOnlyVersion8IsValid(t *testing.T) {
-	for version, ok := range map[string]bool{standard: true, "v8.32.0": true, "v7.21.4": false, "8.36.0": false} {
+	for version, ok := range map[string]bool{Release: true, "v8.32.0": true, "v7.21.4": false, "8.36.0": false} {
 		if err := ValidVersion(version); (err == nil) != ok {
 			t.Errorf("%s: %v", version, err)
 		}

@@ -1,6 +1,9 @@
 package rundir
 
 import (
+	"slices"
+	"strings"
+
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -24,4 +27,15 @@ func PredatesRequiredFaults(path string) bool {
 	}
 	isSaved := has("base-port") && has("probe-port") && has("agent-binary") && has("check-memory")
 	return isSaved && !has("require-complete")
+}
+
+// regressionMark begins the comment at the top of the plan of a saved regression test.
+const regressionMark = "# A regression test for checker regress."
+
+// IsSavedPlan reports whether a plan is that of a run, of a saved regression test, or of the report of a failure. Any
+// other plan is a configuration, which follows the defaults.
+func IsSavedPlan(path string) bool {
+	data, err := yamlfile.Read(path)
+	hasMark := func(mark string) bool { return strings.Contains(string(data), mark) }
+	return err == nil && slices.ContainsFunc([]string{planMark, versionMark, regressionMark, FailureMark}, hasMark)
 }

@@ -1,6 +1,6 @@
 module github.com/capsize-raft/capsize/systems/dragonboat/node
 
-go 1.25
+go 1.27.0
 
 require (
 	github.com/capsize-raft/capsize/systems/library/store v0.0.0

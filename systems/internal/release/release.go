@@ -213,6 +213,8 @@ type Node struct {
 	Dir     string // of the module
 	Module  string // the library
 	Version string // of the library; empty: the version in the module's go.mod
+	// Companions are the other modules that need another version with Version, each as PATH@VERSION.
+	Companions []string
 	// WorkingCopy is a directory that replaces the source of that version. Empty: none does.
 	WorkingCopy string
 	// HookOpenBugs adds the hooks of package openbugs to the library, if they compile there.
@@ -286,22 +288,48 @@ func (n Node) require(ctx context.Context, work *scratch.Dir, dir string) error 
 			return err
 		}
 	}
-	modfile := "-modfile=" + filepath.Join(dir, "go.mod")
-	if n.WorkingCopy != "" {
-		edit, err := useWorkingCopy(ctx, dir, n.Module, n.WorkingCopy)
-		if err != nil {
-			return err
-		}
-		if n.Version != "" {
-			edit = append(edit, "-require="+n.Module+"@"+n.Version)
-		}
-		complete := []string{"list", modfile, "-deps", "-tags=" + minorOf(n.Version), "."}
-		return goSteps(ctx, work, n.Dir, [][]string{append([]string{"mod", "edit", modfile}, edit...), complete})
-	}
-	if n.Version == "" {
+	if n.Version == "" && n.WorkingCopy == "" {
 		return nil
 	}
-	return goSteps(ctx, work, n.Dir, [][]string{{"get", modfile, n.Module + "@" + n.Version}, {"mod", "tidy", modfile}})
+	flags, err := n.flagsForVersion()
+	if err != nil {
+		return err
+	}
+	modfile := "-modfile=" + filepath.Join(dir, "go.mod")
+	edit := append([]string{"mod", "edit", modfile}, flags...)
+	if n.WorkingCopy == "" {
+		// Unlike the edit, "go get" keeps the version even if another module requires a later one.
+		get := []string{"get", modfile, n.Module + "@" + n.Version}
+		return goSteps(ctx, work, n.Dir, [][]string{edit, get, {"mod", "tidy", modfile}})
+	}
+	replacements, err := useWorkingCopy(ctx, dir, n.Module, n.WorkingCopy)
+	if err != nil {
+		return err
+	}
+	complete := []string{"list", modfile, "-deps", "-tags=" + minorOf(n.Version), "."}
+	return goSteps(ctx, work, n.Dir, [][]string{append(edit, replacements...), complete})
+}
+
+// flagsForVersion returns the flags of "go mod edit" that require the version of the library, if the node names one.
+// They drop the indirect requirements, because Go never lowers these, and an earlier release may not compile with the
+// dependencies of the default one.
+func (n Node) flagsForVersion() (flags []string, err error) {
+	if n.Version == "" {
+		return nil, nil
+	}
+	file, err := workcopy.ReadModule(filepath.Join(n.Dir, "go.mod"))
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range file.Require {
+		if r.Indirect {
+			flags = append(flags, "-droprequire="+r.Mod.Path)
+		}
+	}
+	for _, companion := range n.Companions {
+		flags = append(flags, "-require="+companion)
+	}
+	return append(flags, "-require="+n.Module+"@"+n.Version), nil
 }
 
 // targetSuffix distinguishes the programs for hosts of another platform in the cache.

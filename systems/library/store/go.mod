@@ -1,3 +1,3 @@
 module github.com/capsize-raft/capsize/systems/library/store
 
-go 1.25
+go 1.27.0

@@ -27,7 +27,7 @@ var releases = map[string]string{
 	"etcd-raft":      "v3.7.0",
 	"dragonboat":     "v4.0.0-20250723143628-076c7f6497dc",
 	"etcd":           "v3.7.5",
-	"nats":           "v2.15.3",
+	"nats":           "v2.15.4",
 }
 
 // formerLines maps an example of each line that nodes logged in earlier releases of Capsize to the cause that has
