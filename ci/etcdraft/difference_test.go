@@ -503,8 +503,8 @@ func (c *pairs) compare(p *pair) {
 	shadow := BasicStatus{
 		ID:        p.id,
 		HardState: ownHardState(theirs.HardState),
-		SoftState: SoftState{Lead: theirs.SoftState.Lead, RaftState: shadowRoles[theirs.SoftState.RaftState]},
-		Applied:   theirs.Applied, LeadTransferee: theirs.LeadTransferee,
+		Lead:      theirs.SoftState.Lead, RaftState: shadowRoles[theirs.SoftState.RaftState],
+		Applied: theirs.Applied, LeadTransferee: theirs.LeadTransferee,
 	}
 	if ours.BasicStatus != shadow {
 		c.differ(p, "is %+v, its shadow %+v", ours.BasicStatus, shadow)
@@ -609,28 +609,28 @@ func TestTheComparisonNoticesASmallDifference(t *testing.T) {
 		}
 	}
 	for name, corrupt := range map[string]func(*raftpb.Message){
-		"a vote that was refused": on(raftpb.MsgVoteResp, func(m *raftpb.Message) { m.Reject = proto.Bool(true) }),
+		"a vote that was refused": on(raftpb.MsgVoteResp, func(m *raftpb.Message) { m.Reject = new(true) }),
 		"an entry less": on(raftpb.MsgApp, func(m *raftpb.Message) {
 			if n := len(m.Entries); n > 0 {
 				m.Entries = m.Entries[:n-1]
 			}
 		}),
 		"another commit index": on(raftpb.MsgApp, func(m *raftpb.Message) {
-			m.Commit = proto.Uint64(m.GetCommit() - min(m.GetCommit(), 1))
+			m.Commit = new(m.GetCommit() - min(m.GetCommit(), 1))
 		}),
-		"a later log at an election": on(raftpb.MsgVote, func(m *raftpb.Message) { m.LogTerm = proto.Uint64(m.GetLogTerm() + 1) }),
+		"a later log at an election": on(raftpb.MsgVote, func(m *raftpb.Message) { m.LogTerm = new(m.GetLogTerm() + 1) }),
 		"another hint":               on(raftpb.MsgAppResp, func(m *raftpb.Message) { m.RejectHint = proto.Uint64(0) }),
 		"an acknowledgement less": on(raftpb.MsgAppResp, func(m *raftpb.Message) {
-			m.Index = proto.Uint64(m.GetIndex() - min(m.GetIndex(), 1))
+			m.Index = new(m.GetIndex() - min(m.GetIndex(), 1))
 		}),
-		"a higher term":           on(raftpb.MsgHeartbeat, func(m *raftpb.Message) { m.Term = proto.Uint64(m.GetTerm() + 1) }),
+		"a higher term":           on(raftpb.MsgHeartbeat, func(m *raftpb.Message) { m.Term = new(m.GetTerm() + 1) }),
 		"a transfer that is none": on(raftpb.MsgVote, func(m *raftpb.Message) { m.Context = nil }),
 		"another snapshot": on(raftpb.MsgSnap, func(m *raftpb.Message) {
-			m.Snapshot.Metadata.Index = proto.Uint64(m.GetSnapshot().GetMetadata().GetIndex() - 1)
+			m.Snapshot.Metadata.Index = new(m.GetSnapshot().GetMetadata().GetIndex() - 1)
 		}),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := uint64(0); seed < 60; seed++ {
+			for seed := range uint64(60) {
 				if wrong := runCorrupted(t, seed, corrupt); wrong != "" {
 					t.Logf("seed %d: %s", seed, wrong)
 					return
