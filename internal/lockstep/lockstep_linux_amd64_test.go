@@ -2,6 +2,7 @@ package lockstep
 
 import (
 	"context"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -19,6 +20,7 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+	"uuid"
 
 	"golang.org/x/sys/unix"
 
@@ -222,6 +224,19 @@ func TestRustRepeats(t *testing.T) {
 	wantAnswers(t, jobOf(compile(t, "rustc", "race.rs")))
 }
 
+type identifiers struct{ random, ordered uuid.UUID }
+
+// receipt lets raceForServer use what Go 1.27 has added, of which the UUIDs and the order of the keys are random.
+type receipt struct{ identifiers }
+
+func (r receipt) with[T any](value T) string {
+	text, err := json.Marshal(map[string]any{"random": r.random, "ordered": r.ordered, "value": value})
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
+
 func raceForServer() {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -229,7 +244,7 @@ func raceForServer() {
 	}
 	go func() {
 		panic(http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Client", r.RemoteAddr)
+			w.Header().Set("Client", receipt{random: uuid.NewV4(), ordered: uuid.NewV7()}.with(r.RemoteAddr))
 		})))
 	}()
 	var clients sync.WaitGroup

@@ -15,7 +15,9 @@ import (
 )
 
 // addedFile is added to a program. The comments have the states of the lines that do not run completely.
-const addedFile = `package main
+const addedFile = `//go:build go1.27
+
+package main
 
 type answer bool // declaration
 
@@ -32,8 +34,20 @@ func init() {
 	branches(1)
 	branches(2)
 	jumps(0)
+	outer{zero: zero}.pick[int](1)
 	go waits()
 	panics()
+}
+
+type inner struct{ zero int } // declaration
+
+type outer struct{ inner } // declaration
+
+func (o outer) pick[T comparable](value T) outer {
+	if value == *new(T) { // never-true
+		return outer{zero: 1} // never-ran
+	}
+	return o
 }
 
 func unused() {} // never-ran

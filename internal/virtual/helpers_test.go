@@ -18,6 +18,7 @@ import (
 func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)
+	// run returns the history, followed by the log of the server, which uses what Go 1.27 has added.
 	run := func(setting string) (*harness.Judgement, string) {
 		plan := virtualPlan(t, "testdata/lines/lines.yaml")
 		plan.Seed = 1
@@ -35,14 +36,20 @@ func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return judgement, string(history)
+		log, _ := os.ReadFile(filepath.Join(harness.Directory(report.Dir).Node("n1"), "db.log"))
+		return judgement, string(history) + string(log)
 	}
 	valid, history := run("stale=false")
 	if valid.Status != harness.StatusValid || !strings.Contains(history, `"term":7`) {
 		t.Errorf("%s: %s; the status command has answered: %t", valid.Verdict, valid.Headline, strings.Contains(history, `"term":7`))
 	}
+	for _, want := range []string{`"source":"server"`, `"stale":false`, `"count":10`, `"writes":9`} {
+		if !strings.Contains(history, want) {
+			t.Errorf("the log of the server lacks %s", want)
+		}
+	}
 	if _, again := run("stale=false"); again != history {
-		t.Error("the seed has given another history")
+		t.Error("the seed has given another history or log")
 	}
 	if stale, _ := run("stale=true"); stale.Status != harness.StatusInvalid {
 		t.Errorf("a server that ignores writes is %s: %s", stale.Verdict, stale.Headline)

@@ -182,6 +182,21 @@ func TestHooksFollowARefactoring(t *testing.T) {
 			},
 			[]string{"s.capsizeCuts(t, o.term); s.cut(i)"},
 		},
+		"a generic method": {
+			[]string{
+				"s.cut(e.index)", "s.drop[int](e.index, e.term, &own)",
+				reset, "func (n *server) drop[T ~int](i int, t int, o *entry, _ ...T) { n.last = 0; n.cut(i) }\n" + reset,
+			},
+			[]string{"n.capsizeCuts(t, o.term); n.cut(i)"},
+		},
+		"a method that has become generic": {
+			[]string{"cut(from int)", "cut[T ~int](from T)", "s.cut(", "s.cut[int](", "setLast(to int) { s.last = to", "setLast[T ~int](to T) { s.last = int(to)"},
+			[]string{"s.capsizeCuts(e.term, own.term); s.cut[int](e.index)", "s.setLast(count); s.capsizeSets(count)"},
+		},
+		"a promoted field in a literal": {
+			[]string{"	entries []entry\n}", "	store\n}\n\ntype store struct{ log []entry }", "s.entries", "s.log", "{entries:", "{log:"},
+			[]string{unchanged, "s.log[0].index", "&server{log: "},
+		},
 		"a function that lacks the variables": {
 			[]string{"s.cut(e.index)", "s.drop(e.index)", reset, "func (s *server) drop(i int) { s.cut(i) }\n" + reset},
 			[]string{"s.capsizeCuts(e.term, own.term); s.drop(e.index)"},

@@ -51,10 +51,32 @@ func Parse(texts, added map[string]string) *Package {
 	config := types.Config{Importer: noImports{}, Error: func(error) {}}
 	p.types, _ = config.Check("library", p.fileSet, files, p.info)
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
+		p.dropTypeArguments(p.files[name])
 		p.addDeclarations(p.files[name])
 	}
 	p.addUsers()
 	return p
+}
+
+// dropTypeArguments turns each call f[T](x) in the syntax into f(x), so that it is followed like any other call.
+func (p *Package) dropTypeArguments(file *ast.File) {
+	for n := range ast.Preorder(file) {
+		call, isCall := n.(*ast.CallExpr)
+		if !isCall {
+			continue
+		}
+		var plain ast.CallExpr
+		switch callee := call.Fun.(type) {
+		case *ast.IndexExpr:
+			plain.Fun = callee.X
+		case *ast.IndexListExpr:
+			plain.Fun = callee.X
+		}
+		// An element of a slice or a map of functions is called with the same syntax.
+		if _, isFunction := p.info.Uses[calleeOf(&plain)].(*types.Func); isFunction {
+			call.Fun = plain.Fun
+		}
+	}
 }
 
 type noImports struct{}

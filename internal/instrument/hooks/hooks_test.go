@@ -3,6 +3,7 @@ package hooks
 import (
 	"context"
 	cryptorand "crypto/rand"
+	"encoding/json/v2"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -17,6 +18,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"uuid"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
@@ -63,6 +65,27 @@ func TestHookedSelfTestPasses(t *testing.T) {
 	if err := SelfTest(); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestHookedUUIDsFollowOnlyThoseOfTheirOwnProcess(t *testing.T) {
+	hooked(t, func(p, other *Process) {
+		var first, second, others uuid.UUID
+		p.Go(func() { first, second = uuid.NewV7(), uuid.NewV7() })
+		other.Go(func() { others = uuid.NewV7() })
+		time.Sleep(time.Second)
+		timeOf := func(u uuid.UUID) string { return string(u[:8]) }
+		if timeOf(others) != timeOf(first) || timeOf(second) <= timeOf(first) {
+			t.Errorf("at one time, a process has drawn %s and %s, and another one %s", first, second, others)
+		}
+	})
+}
+
+func TestHookedErrorsOfJSONHaveOneWording(t *testing.T) {
+	hooked(t, func(_, _ *Process) {
+		if err := json.Unmarshal([]byte("true"), new(int)); !strings.Contains(fmt.Sprint(err), "cannot unmarshal") {
+			t.Errorf("the error is %v", err)
+		}
+	})
 }
 
 func TestHookedBusyLoopsLetTimePassAndStopWithTheirProcess(t *testing.T) {

@@ -33,8 +33,8 @@ var processEdits = []edit{
 	before("runtime/time.go", "if when <= 0 {\n\t\tthrow(\"timer when", "when, period = t.capsizeSet(when, period);"),
 	before("runtime/time.go", "t.unlockAndRun(now, bubble)\n\tassertLockHeld", "if t.capsizePostpone() { goto Redo };"),
 
-	// These edits let each process order only its own UUIDs. Otherwise those of a node with a slow clock would still follow
-	// those of the other nodes, and of the previous test.
+	// These edits let each process order only its own UUIDs. Otherwise those of a node with a slow clock would still
+	// follow those of the other nodes, and of the previous test.
 	after("uuid/uuid.go", "\nimport (", `"runtime"`),
 	after("uuid/uuid.go", "v7mu.Lock()",
 		"; last := runtime.CapsizeLastUUID(); v7lastSecs, v7lastTimestamp := last.Seconds, last.Timestamp"),

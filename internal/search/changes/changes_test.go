@@ -166,6 +166,10 @@ func TestTheChangedLinesAreThoseOfTheBranchAndTheWorkingTree(t *testing.T) {
 		"renamed":             {script: "git mv a.go b.go; edit second; commit", want: "m/b.go:7 never-ran"},
 		"renamed without Git": {script: `mv a.go 'ä "b".go'; edit second`, want: `m/ä "b".go:7 never-ran`},
 		"untracked":           {script: `printf 'package main\nfunc f() {}' > b.go`, want: "m/b.go:2 never-ran"},
+		"generic method": {
+			script: `printf 'package main\nfunc (o outer) f[T any](T) {\n_ = outer{promoted: 1}\n}' > b.go`,
+			want:   "m/b.go:2-3 never-ran",
+		},
 		"line ends":           {script: `sed -i 's/$/\r/' a.go; edit second`, want: second},
 		"comments and spaces": {script: `sed -i 's|first()|  first( ) // Why.\n|' a.go`},
 		"space in a string":   {script: `sed -i 's/a b/ab/' a.go`, want: "m/a.go:8 never-ran"},

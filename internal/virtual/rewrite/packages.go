@@ -327,11 +327,10 @@ func CapsizeInit%[4]d() {
 %s}
 %s`
 
-// debugDirectives keeps the behaviour of the standard library that the program's version of Go selects. Virtual time
-// has only the timers of Go 1.23 and later.
+// debugDirectives keeps the behaviour of the standard library that the program's version of Go selects.
 func debugDirectives(settings string) (directives string) {
 	for setting := range strings.SplitSeq(settings, ",") {
-		if setting != "" && !strings.HasPrefix(setting, "asynctimerchan=") {
+		if setting != "" {
 			directives += "//go:debug " + setting + "\n"
 		}
 	}

@@ -56,6 +56,35 @@ func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
 	}
 }
 
+func TestAPromotedFieldInALiteralIsNoVariableButAGenericMethodHasItsOwn(t *testing.T) {
+	source := `package main
+
+var x int
+
+type inner struct{ x int }
+
+type outer struct{ inner }
+
+func (outer) get[T ~int]() T { return T(x) }
+
+var first = outer{x: x}.get[int]
+
+func main() { _ = outer{x: first()} }
+`
+	_, text, err := copyOf(t, map[string]string{"go.mod": "module m\n\ngo 1.27.0\n", "main.go": source})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const first, x = "(*_capsize.CapsizeVar(&first, 3))", "(*_capsize.CapsizeVar(&x, 5))"
+	for _, want := range []string{
+		"//go:build go1.27\n", "return T(" + x + ")", first + " = outer{x: " + x + "}.get[int]", "outer{x: " + first + "()}",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("no %q in:\n%s", want, text)
+		}
+	}
+}
+
 // Such a file is built if the installed Go is newer than the one that has built the checker. Here the tag
 // of copyOf selects it.
 func TestAFileForANewerReleaseOfGoIsCopied(t *testing.T) {
