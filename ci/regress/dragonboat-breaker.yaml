@@ -10,6 +10,7 @@ by: [liveness, writes-after-healing]
 budget: 6m
 plan:
   system: dragonboat
+  system-version: v4.0.0-20250723143628-076c7f6497dc
   seed: 1
   nodes: 3
   schedule: schedules/clock-steps-back.yaml
