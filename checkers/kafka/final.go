@@ -56,9 +56,14 @@ func (c *check) findFinalPolls(ops []histories.Operation) {
 
 // collectFinal records how far a successful final poll has read each log, and whether it has found the end.
 func (c *check) collectFinal(op *histories.Operation) {
-	hasMessages := make(map[string]bool)
+	// A poll that only continues where others have stopped may find nothing in a log that is whole.
+	showsLog := make(map[string]bool)
+	asked, _ := op.Input.Micros()
+	for _, key := range rewound(asked) {
+		showsLog[key] = true
+	}
 	for _, e := range entries(op.Output, Poll) {
-		hasMessages[e.key] = true
+		showsLog[e.key] = true
 		l := c.log(e.key)
 		l.finalEnd = max(l.finalEnd, e.offset+1)
 	}
@@ -69,7 +74,7 @@ func (c *check) collectFinal(op *histories.Operation) {
 		}
 		l := c.log(m.Key)
 		l.ended[op.Node]++
-		if hasMessages[m.Key] {
+		if showsLog[m.Key] {
 			l.reread = op
 		}
 	}
@@ -82,7 +87,7 @@ func (l *log) hasShrunk() bool {
 	return l.reread != nil && l.highest >= l.finalEnd && l.furthest.Returned < l.reread.Invoked
 }
 
-// rewound returns the keys that an assignment polls from the beginning.
+// rewound returns the keys that an assignment or a poll asks for from the beginning.
 func rewound(assigned []histories.Micro) (keys []string) {
 	for _, m := range assigned {
 		if m.Value.Equal(histories.Int(0)) {

@@ -136,7 +136,7 @@ type log struct {
 	drained   *histories.Operation           // see [check.findFinalPolls]; nil: none
 	// finalEnd is the offset behind the highest one that a final poll has returned, or 0 if none has returned any.
 	finalEnd int64
-	// reread is the last final poll that has returned messages and then found the end, or nil if there is none.
+	// reread is the last final poll that has found the end after some messages, or from the beginning. It may be nil.
 	reread *histories.Operation
 }
 

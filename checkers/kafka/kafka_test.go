@@ -137,6 +137,8 @@ func TestALogWhoseLastMessageIsGoneAtTheEndIsNotValid(t *testing.T) {
 		want  checkers.Verdict
 	}{
 		"on every node":                {short + short, checkers.Unknown},
+		"with the whole log":           {`*3 poll ok [["poll","k",0]] [["poll","k",null]]`, checkers.Unknown},
+		"nothing new has arrived":      {`*3 poll ok [["poll","k",null]] [["poll","k",null]]`, checkers.Valid},
 		"on a node that lags":          {whole + short, checkers.Valid},
 		"the oldest one is dropped":    {`*3 poll ok [["poll","k",0]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Valid},
 		"the poll ends before the log": {`*3 poll ok [["poll","k",0]] [["poll","k",[0,5]]]`, checkers.Valid},
