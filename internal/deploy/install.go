@@ -199,10 +199,9 @@ func (d *Deployment) connect(ctx context.Context, args ...string) error {
 		Argv: func(node string) []string {
 			return slices.Concat([]string{path.Join(d.Cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs, args)
 		},
-		AgentsMayBeOlder: d.plan.AgentBinary != "",
-		ProbePort:        d.plan.ProbePort,
-		Port:             d.System.Ports()[0].Name, // all ports of a node have the same address
-		ClientPorts:      clientPorts(d.System.Ports()),
+		ProbePort:   d.plan.ProbePort,
+		Port:        d.System.Ports()[0].Name, // all ports of a node have the same address
+		ClientPorts: clientPorts(d.System.Ports()),
 		// Containers remain for inspection until checker clean. SSH hosts must be free for the next run.
 		StopOnExpiry: d.Cluster.Kind() != "docker",
 		OnExit:       d.exited,

@@ -61,6 +61,9 @@ func decodeRequest(text []byte) (request, error) {
 	if l.ID == 0 {
 		return request{}, errors.New("decode request: id 0 is for notices; want 1 or more")
 	}
+	if err := l.checkVersion(); err != nil {
+		return request{id: l.ID}, err
+	}
 	kind := kinds[l.Do]
 	if kind == nil {
 		return request{id: l.ID}, fmt.Errorf("decode request: unknown request %q: install the agent of the same build", l.Do)
@@ -70,6 +73,18 @@ func decodeRequest(text []byte) (request, error) {
 		return request{id: l.ID}, fmt.Errorf("decode request: %w", err)
 	}
 	return r, nil
+}
+
+// checkVersion rejects the [Hello] of another version. It looks at no other field, because those may differ too.
+func (l line) checkVersion() error {
+	var hello struct {
+		Version int `json:"version"`
+	}
+	if l.Do != nameOf(reflect.TypeFor[Hello]()) || json.Unmarshal(l.With, &hello) != nil || hello.Version == Version {
+		return nil
+	}
+	return fmt.Errorf("the controller has version %d of the protocol, this agent version %d: "+
+		"install the agent of the same build", hello.Version, Version)
 }
 
 // decoder is a [kind] of any types.

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -42,9 +43,14 @@ func TestDecodeRequestNamesWhatIsWrong(t *testing.T) {
 		`{"id":1,"do":"damage","with":{"process":"db","dir":"/d","kind":"flip","mark":"1","files":"["}}`:  `files "["`,
 		`{"id":1,"do":"damage","with":{"process":"db","dir":"/d","kind":"truncate","mark":"1"}}`:          "truncate by 0 bytes",
 	} {
+		line = strings.Replace(line, `"hello","with":{`, fmt.Sprintf(`"hello","with":{"version":%d,`, Version), 1)
 		if _, err := decodeRequest([]byte(line)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", line, err, want)
 		}
+	}
+	later := fmt.Sprintf(`{"id":1,"do":"hello","with":{"version":%d,"aNewField":true}}`, Version+1)
+	if _, err := decodeRequest([]byte(later)); err == nil || !strings.Contains(err.Error(), "agent of the same build") {
+		t.Errorf("a later version: %v", err)
 	}
 	if r, err := decodeRequest([]byte(`{"id":7,"do":"ping","with":{}}`)); err != nil || r.id != 7 || r.message != (Ping{}) {
 		t.Errorf("%+v, %v", r, err)
@@ -55,7 +61,7 @@ func TestDecodeRequestNamesWhatIsWrong(t *testing.T) {
 func FuzzDecodeRequest(f *testing.F) {
 	f.Add([]byte(`{"id":1,"do":"ping","with":{}}`))
 	f.Add([]byte(`{"id":1,"do":"linked","with":{}}`))
-	f.Add([]byte(`{"id":2,"do":"hello","with":{"version":1,"run":"r","node":"n1","dir":"/d","peers":{"n1":{"probe":"127.0.0.1:1"}},"clientPorts":[7080],"lease":5000000000}}`))
+	f.Add([]byte(`{"id":2,"do":"hello","with":{"version":11,"run":"r","node":"n1","dir":"/d","peers":{"n1":{"probe":"127.0.0.1:1"}},"clientPorts":[7080],"lease":5000000000}}`))
 	f.Add([]byte(`{"id":3,"do":"start","with":{"process":{"name":"db","argv":["/bin/db"],"dir":"/d","log":"/d/log"}}}`))
 	f.Add([]byte(`{"id":4,"do":"signal","with":{"process":"db","signal":"stop"}}`))
 	f.Add([]byte(`{"id":5,"do":"block","with":{"pairs":[{"from":"n1","to":"n2"}]}}`))

@@ -104,10 +104,6 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 	if a.hello != nil {
 		return HelloReply{}, fmt.Errorf("this agent serves run %s already", a.hello.Run)
 	}
-	if h.Version != Version {
-		return HelloReply{}, fmt.Errorf("the controller has version %d of the protocol, this agent version %d: "+
-			"install the agent of the same build", h.Version, Version)
-	}
 	arrived := newArrivals(h.Peers)
 	barrier, mechanism, err := newBarrier(&h, arrived)
 	if err != nil {

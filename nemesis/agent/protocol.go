@@ -17,9 +17,9 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/agent/packets"
 )
 
-// Version is the version of this protocol. Controller and agent must have the same. It does not rise when a request or
-// a field is added, because an older agent rejects what it does not know.
-const Version = 10
+// Version is the version of this protocol, which the controller and the agent must share. It rises whenever a request,
+// a reply or a field changes, so that an agent of another build is refused before the run instead of failing in it.
+const Version = 11
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
 // {"id":7,"do":"running","with":{"process":"db"}}. Requests may overlap.

@@ -86,9 +86,6 @@ type Options struct {
 	ProbePort int
 	Lease     time.Duration // silence after which agents heal; 0 means 5 s
 	Ping      time.Duration // how often leases are renewed; 0 means 1 s
-	// AgentsMayBeOlder leaves the newer fields out of the first request, because an agent of an earlier build
-	// rejects it. Clients then cannot be cut off from nodes in network namespaces.
-	AgentsMayBeOlder bool
 }
 
 const (
@@ -218,10 +215,10 @@ func (c *Controller) hello(ctx context.Context, node string) (agent.Hello, error
 	if tunneler, ok := c.cluster.(clusters.Tunneler); ok {
 		h.LocalClients = tunneler.Tunneled(node)
 	}
-	if bridged, ok := c.cluster.(interface{ ClientAddress() netip.Addr }); ok && !c.options.AgentsMayBeOlder {
+	if bridged, ok := c.cluster.(interface{ ClientAddress() netip.Addr }); ok {
 		h.Clients = bridged.ClientAddress()
 	}
-	if c.cluster.Kind() == "local" && !c.options.AgentsMayBeOlder {
+	if c.cluster.Kind() == "local" {
 		h.Opposite = oppositeLinks(c.cluster, node)
 	}
 	linked := false
