@@ -46,11 +46,6 @@ source is in a directory or a submodule, name that with --system-version.
 With --node, send the requests of the file to a running node, and print how the
 file interprets each answer.`
 
-// missingSourceWarning is printed if --system names a built-in system, and is nevertheless taken for a new file.
-const missingSourceWarning = "warning: the root of this repository does not have the source of the built-in system " +
-	"%[1]s, so the workflow tests a new system file named %[1]s; to test the built-in system, name the directory of " +
-	"its source with --system-version\n"
-
 func newInit(status *harness.Status) *cobra.Command {
 	var node, system, version, language string
 	var ci workflow
@@ -80,7 +75,7 @@ func newInit(status *harness.Status) *cobra.Command {
 				return createJobs(cmd.OutOrStdout(), path, cmp.Or(version, repositoryRoot()), ci)
 			}
 			if ci.platform != "" && slices.Contains(harness.Systems(), system) && !files.Exists(system) {
-				fmt.Fprintf(cmd.ErrOrStderr(), missingSourceWarning, system)
+				return missingSource(system)
 			}
 			client, err := clientIn(language)
 			if err != nil {
@@ -128,6 +123,12 @@ func newInit(status *harness.Status) *cobra.Command {
 }
 
 const defaultSystemFile = "system.yaml"
+
+// missingSource refuses a workflow for a built-in system outside of its checkout.
+func missingSource(system string) error {
+	return &harness.UsageError{Reason: fmt.Sprintf("%[1]s is a built-in system, but the root of this repository does "+
+		"not have its source: name that directory with --system-version, or a new file such as %[1]s.yaml", system)}
+}
 
 // schemaFile is beside each system file that init creates, whose first line names it.
 const schemaFile = "system.schema.json"

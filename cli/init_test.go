@@ -166,20 +166,22 @@ func TestInitTestsTheCheckoutOfABuiltInSystem(t *testing.T) {
 	}
 }
 
-func TestInitWarnsIfItTakesABuiltInSystemForANewFile(t *testing.T) {
-	for name, isBuiltIn := range map[string]bool{"dragonboat": true, "rowboat": false} {
-		t.Chdir(t.TempDir())
-		var output bytes.Buffer
-		root := newRoot(new(harness.Status))
-		root.SetArgs([]string{"init", "--system", name, "--ci=github", "--ref=v2", capsizeAddress})
-		root.SetOut(&output)
-		root.SetErr(&output)
-		if err := root.Execute(); err != nil || strings.Contains(output.String(), "warning: ") != isBuiltIn {
-			t.Errorf("%s: %v\n%s", name, err, &output)
-		}
-		wantInFile(t, name, "start:")
-		wantInFile(t, ".github/workflows/capsize.yml", `system: "./`+name+`"`)
+func TestInitDoesNotTakeABuiltInSystemForANewFile(t *testing.T) {
+	args := []string{"init", "--ci=github", "--ref=v2", capsizeAddress, "--system"}
+	err := initIn(t, nil, append(args, "dragonboat")...)
+	if !errors.As(err, new(*harness.UsageError)) || !strings.Contains(err.Error(), "--system-version") {
+		t.Errorf("the error is %v, want a usage error that names --system-version", err)
 	}
+	for _, path := range []string{"dragonboat", ".github"} {
+		if _, err := os.Stat(path); err == nil {
+			t.Errorf("the refused command has created %s", path)
+		}
+	}
+	if err := initIn(t, nil, append(args, "rowboat")...); err != nil {
+		t.Fatal(err)
+	}
+	wantInFile(t, "rowboat", "start:")
+	wantInFile(t, ".github/workflows/capsize.yml", `system: "./rowboat"`)
 }
 
 func TestInitDraftsFromTheComposeFileThatItIsGiven(t *testing.T) {

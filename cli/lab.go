@@ -23,9 +23,8 @@ The command copies ` + lab.TestFile + ` into that package, unless it is there, a
 runs it with go test. It changes no other file of the tree, and needs no go.mod.
 The flag -v shows the output of go test.
 
-Exit status: 0 valid, 1 the test fails, as it also does if it hangs or reaches
-too few rules, 2 no rule was tested, 3 harness failed, 64 wrong usage, such as a
-lab that does not build.`,
+Exit status: 0 valid, 1 invalid, 2 too few rules were reached or a test hangs,
+3 harness failed, 64 wrong usage, such as a lab that does not build.`,
 		Example: `  checker lab ~/6.5840
   checker lab -- -run TestCapsizeRules/late-vote
   checker lab -- -run TestCapsizeSearch`,

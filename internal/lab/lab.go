@@ -45,7 +45,7 @@ type Lab struct {
 	hooks *overlay.Overlay
 }
 
-// SourceError says that the student's code does not compile.
+// SourceError says that the student's code does not compile, or lacks something that the course has handed out.
 type SourceError string
 
 func (e SourceError) Error() string { return string(e) }

@@ -128,6 +128,34 @@ func TestALabEndsWithItsVerdictAndEachDistinctFailure(t *testing.T) {
 	}
 }
 
+func TestTheExitStatusOfALabIsItsVerdict(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	held := ruleResult("late-vote", checklist.Held, nil)
+	failed := func(status rundir.Status) subtests.Result {
+		return ruleResult("lost-append", checklist.NotReached, &subtests.Failure{Title: "Failure", Status: status})
+	}
+	for name, c := range map[string]struct {
+		results   []subtests.Result
+		hasFailed bool
+		want      rundir.Status
+	}{
+		"all held":        {[]subtests.Result{held}, false, rundir.StatusValid},
+		"a violation":     {[]subtests.Result{held, failed(rundir.StatusInvalid)}, true, rundir.StatusInvalid},
+		"a hang":          {[]subtests.Result{held, failed(rundir.StatusUnknown)}, true, rundir.StatusUnknown},
+		"too few rules":   {[]subtests.Result{ruleResult("late-vote", checklist.NotReached, nil)}, true, rundir.StatusUnknown},
+		"an early end":    {[]subtests.Result{held}, true, rundir.StatusUnknown},
+		"a course's test": {nil, true, rundir.StatusInvalid},
+	} {
+		w := &watcher{out: new(bytes.Buffer), sum: newSum(&Lab{})}
+		for _, result := range c.results {
+			w.sum.add(result)
+		}
+		if _, status, err := w.finish(c.hasFailed); status != c.want || err != nil {
+			t.Errorf("%s: the status is %s, want %s: %v", name, status, c.want, err)
+		}
+	}
+}
+
 func TestStacksAreCondensedToTheLinesOfTheStudent(t *testing.T) {
 	stack := func(state, node, file string) string {
 		return "goroutine 7 [" + state + ", synctest bubble 1, node " + node + "]:\ntime.Sleep(0x1)\n\truntime/time.go:3 +0x1\n" +

@@ -49,34 +49,14 @@ func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*reports
 		return w.conclude("it was interrupted")
 	}
 	if w.unfit != "" {
-		fmt.Fprintf(out, "%s cannot be tested: %s\n", l.dir, w.unfit)
-		return nil, failedTest, nil
+		return nil, rundir.StatusFailed, SourceError(l.dir + " cannot be tested: " + w.unfit)
 	}
 	if err != nil && !hasFailed {
 		w.release()
 		return nil, rundir.StatusFailed, fmt.Errorf("go test: %w", err)
 	}
-	if w.sum.isEmpty() || hasFailed && w.sum.status() == rundir.StatusValid {
-		w.release()
-	}
-	switch {
-	case w.sum.isEmpty() && hasFailed:
-		return nil, failedTest, nil
-	case w.sum.isEmpty():
-		return nil, rundir.StatusValid, nil
-	case !hasFailed:
-		return w.conclude("")
-	}
-	var incomplete string
-	if w.sum.status() == rundir.StatusValid {
-		incomplete = "go test has failed for the reason above"
-	}
-	result, _, err := w.conclude(incomplete)
-	return result, failedTest, err
+	return w.finish(hasFailed)
 }
-
-// failedTest is the exit status whenever go test fails, even if the verdict is unknown, because scripts rely on that.
-const failedTest = rundir.StatusInvalid
 
 func (l *Lab) testCommand(flags []string) (child.Command, error) {
 	command := child.Command{
@@ -173,6 +153,22 @@ func (w *watcher) release() {
 	for _, line := range w.held {
 		fmt.Fprintln(w.out, line)
 	}
+}
+
+// finish returns the result of a go test that has ended by itself.
+func (w *watcher) finish(hasFailed bool) (*reports.Exploration, rundir.Status, error) {
+	switch {
+	case w.sum.isEmpty() && hasFailed:
+		w.release()
+		return nil, rundir.StatusInvalid, nil
+	case w.sum.isEmpty():
+		w.release()
+		return nil, rundir.StatusValid, nil
+	case hasFailed && w.sum.status() == rundir.StatusValid:
+		w.release()
+		return w.conclude("go test has failed for the reason above")
+	}
+	return w.conclude("")
 }
 
 // conclude returns the sum. If the tests are incomplete, a reason says why, and the verdict is then at best unknown.
