@@ -2,13 +2,9 @@ package installs
 
 import (
 	"context"
-	"errors"
-	"io/fs"
-	"os"
 	"path"
 	"path/filepath"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/git"
@@ -80,18 +76,4 @@ func differingFiles(ctx context.Context, own record, others []record) (paths []s
 		}
 	}
 	return paths
-}
-
-// touch sets the time of the last change of some files. It skips links, whose targets may lie outside of the checkout.
-func touch(paths []string, now time.Time) error {
-	for _, path := range paths {
-		info, err := os.Lstat(path)
-		if err == nil && info.Mode().IsRegular() {
-			err = os.Chtimes(path, time.Time{}, now)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
 }

@@ -2,17 +2,18 @@
 //
 // Several checkouts can share a build directory, as the user's checkout and the work tree of a bisection do. Most build
 // tools compare the times of files, so they take the newer results of the other checkout for current. [Build.Run]
-// therefore records each build. If another checkout has been built since the last build of this one, it gives the files
-// that differ a new time, so that the tool compiles them again. If the result is still the other checkout's program, it
-// returns an error, because a verdict would be about the wrong code.
+// therefore records each build. If another checkout has been built since the last build of this one, it lends the files
+// that differ a new time while the command runs, so that the tool compiles them again. Afterwards they have their own
+// times again. If the result is still the other checkout's program, it returns an error, because a verdict would be about
+// the wrong code.
 package installs
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -38,6 +39,9 @@ func (b Build) Run(ctx context.Context) error {
 	own, isCheckout := describe(ctx, b.Dir)
 	if !isCheckout {
 		return b.Command()
+	}
+	if err := timesOf(b.Cache, own.Root).recover(ctx); err != nil {
+		return fmt.Errorf("%s: install: %w", b.System, err)
 	}
 	log := openLog(b.Cache, b.System)
 	others := log.builtElsewhereSince(own.Root)
@@ -71,11 +75,13 @@ func (b Build) buildAfter(ctx context.Context, others []record, earlier map[stri
 		return nil
 	}
 	announce.Build(ctx, "%s from the files of this checkout, because another commit was built meanwhile", b.System)
-	if err := touch(suspect, time.Now()); err != nil {
+	giveBack, err := timesOf(b.Cache, own.Root).lend(ctx, suspect)
+	if err != nil {
 		return fmt.Errorf("%s: install: another commit was built since the last run, and its results may be reused, so "+
-			"the files that differ need a new time: %w", b.System, err)
+			"the files that differ need a new time during the build: %w", b.System, err)
 	}
-	return build()
+	err = build()
+	return errors.Join(err, giveBack())
 }
 
 // checkOrigin returns an error if a program is one that another source has given, although this source has given a

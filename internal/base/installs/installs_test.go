@@ -167,6 +167,83 @@ func TestACheckoutWithItsOwnBuildDirectoryIsLeftAlone(t *testing.T) {
 	}
 }
 
+// longAgo is the time of the sources in the tests that watch it.
+var longAgo = time.Date(2001, 2, 3, 4, 5, 6, 7000, time.UTC)
+
+// switchedProject returns a project whose other checkout was built last, and the source that differs in the own one.
+func switchedProject(t *testing.T) (p *project, source string) {
+	p = newProject(t)
+	p.git(p.other, "fetch")
+	source = filepath.Join(p.own, "a.c")
+	must(t, os.Chtimes(source, longAgo, longAgo))
+	p.wantProgram(p.other, "goodB")
+	return p, source
+}
+
+func (p *project) hasOldTime(path string) bool {
+	info, err := os.Stat(path)
+	must(p.T, err)
+	return info.ModTime().Equal(longAgo)
+}
+
+func TestASourceThatIsCompiledAgainKeepsItsTime(t *testing.T) {
+	p, source := switchedProject(t)
+	failing := p.build(p.own)
+	failing.Command = func() error { return errors.New("interrupted") }
+	if failing.Run(t.Context()) == nil || !p.hasOldTime(source) {
+		t.Error("a build that failed has lost its error, or changed the time")
+	}
+	for range 2 {
+		p.wantProgram(p.own, "badB")
+		p.wantProgram(p.other, "goodB")
+	}
+	if !p.hasOldTime(source) {
+		t.Error("the time has changed")
+	}
+}
+
+func TestAnEditDuringTheBuildKeepsItsTime(t *testing.T) {
+	p, _ := switchedProject(t)
+	build := p.build(p.own)
+	build.Command = func() error {
+		defer p.edit(p.own, "a.c", "edited")
+		return p.compile(p.own)
+	}
+	must(t, build.Run(t.Context()))
+	p.wantProgram(p.own, "editedB")
+}
+
+func TestTheNextBuildGivesBackTheTimesThatAKilledOneHasLent(t *testing.T) {
+	p, source := switchedProject(t)
+	own, _ := describe(t.Context(), p.own)
+	killed := timesOf(t.TempDir(), own.Root)
+	giveBack, err := killed.lend(t.Context(), []string{source})
+	must(t, err)
+	t.Cleanup(func() { must(t, giveBack()) })
+	// The journal moves into a cache whose lock is free, as it is after a kill.
+	journal := timesOf(p.cache, own.Root).journal
+	must(t, errors.Join(os.MkdirAll(filepath.Dir(journal), 0o755), os.Rename(killed.journal, journal)))
+	if p.hasOldTime(source) {
+		t.Fatal("no time was lent")
+	}
+	p.wantProgram(p.own, "badB")
+	if !p.hasOldTime(source) {
+		t.Error("the lent time has stayed")
+	}
+}
+
+func FuzzJournal(f *testing.F) {
+	f.Add([]byte(`[{"Path":"missing","Own":"2001-02-03T04:05:06Z","Lent":"2002-02-03T04:05:06Z"}]`))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		times := fileTimes{filepath.Join(t.TempDir(), "journal.json")}
+		must(t, os.WriteFile(times.journal, text, 0o644))
+		must(t, times.recover(t.Context()))
+		if _, err := os.Stat(times.journal); err == nil {
+			t.Error("the journal has stayed")
+		}
+	})
+}
+
 func FuzzRecord(f *testing.F) {
 	f.Add([]byte(`{"Root":"/a","Commit":"--help","Modified":["../x"],"Programs":{"a":"b"}}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
