@@ -17,7 +17,8 @@ import (
 )
 
 // Judge runs all checkers on a run directory, and writes verdict.json and the reports. It needs no
-// cluster. The verdict depends only on the directory.
+// cluster. The verdict depends only on the directory. If the run has a verdict already and this check does not finish,
+// Judge writes nothing.
 func Judge(ctx context.Context, dir Directory) (*Judgement, *reports.Run, error) {
 	return FileOptions{}.JudgeRun(ctx, dir)
 }
@@ -144,6 +145,11 @@ func (r *recorded) saveJudgement(ctx context.Context) (*Judgement, error) {
 
 // writeReports writes the digest and the reports of a judged run.
 func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) {
+	report := r.report(j)
+	return j, report, publish.Run(r.Run, report, r.plan.digest(r.plan.system.title))
+}
+
+func (r *recorded) report(j *Judgement) *reports.Run {
 	report := publish.Report(r.Run, j)
 	report.Name, report.System, report.Seed = r.plan.Name, r.plan.systemName(), r.plan.Seed
 	report.Plan, report.Limits = publish.PlanFields(r.plan.Plan), limitsOf(&r.plan.Plan, r.Dir)
@@ -151,5 +157,5 @@ func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) 
 	if j.Status == StatusInvalid {
 		report.Past = publish.Past(r.Dir, r.plan.Name, r.Facts.Started, LoadDigest)
 	}
-	return j, report, publish.Run(r.Run, report, r.plan.digest(r.plan.system.title))
+	return report
 }

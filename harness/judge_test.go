@@ -56,8 +56,8 @@ func (r *recording) fault(seconds float64, id int, name, kind, node string) {
 	}
 }
 
-// judgement judges the run from a directory that has nothing else.
-func (r *recording) judgement(t *testing.T, facts Facts) *Judgement {
+// save writes the run to a directory that has nothing else.
+func (r *recording) save(t *testing.T, facts Facts) Directory {
 	t.Helper()
 	dir := Directory(t.TempDir())
 	plan := DefaultPlan()
@@ -71,7 +71,13 @@ func (r *recording) judgement(t *testing.T, facts Facts) *Judgement {
 	if err := errors.Join(err, w.Flush(), os.WriteFile(dir.History(), b.Bytes(), 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
 		t.Fatal(err)
 	}
-	run, err := loadRun(dir)
+	return dir
+}
+
+// judgement saves the run, and judges it.
+func (r *recording) judgement(t *testing.T, facts Facts) *Judgement {
+	t.Helper()
+	run, err := loadRun(r.save(t, facts))
 	if err != nil {
 		t.Fatal(err)
 	}

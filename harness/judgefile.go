@@ -87,22 +87,11 @@ func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *
 	if err != nil {
 		return nil, nil, err
 	}
-	if plan := *run.plan; o != (FileOptions{}) {
-		if err := o.withLimits(&plan.Plan); err != nil {
-			return nil, nil, err
-		}
-		limited, err := plan.judgeOptions(dir, &run.Facts)
-		if err != nil {
-			return nil, nil, err
-		}
-		run.options.Workload = limited.Workload
-		run.options.AllowIncomplete = limited.AllowIncomplete
-	}
-	judgement, err := run.saveJudgement(ctx)
-	if err != nil {
+	plan := *run.plan
+	if err := o.withLimits(&plan.Plan); err != nil {
 		return nil, nil, err
 	}
-	return run.writeReports(judgement)
+	return run.recheck(ctx, &plan)
 }
 
 // withLimits sets the limits of a plan that the options have.
