@@ -204,9 +204,9 @@ func TestALongLoadPhaseDoesNotDecideTheLayout(t *testing.T) {
 	}
 }
 
-func TestAProcessWithANameIsNoClient(t *testing.T) {
+func TestAClientNeedsANumberWhichMayBeInQuotes(t *testing.T) {
 	text := ednOf("write 3") + eventsOf("% invoke read nil", "% ok read 4") + ednOf("read nil => 3")
-	checkStatuses(t, FileOptions{}, text, statuses{":monitor": StatusValid, `"monitor"`: StatusValid, `"2"`: StatusInvalid})
+	checkStatuses(t, FileOptions{}, text, statuses{":monitor": StatusUsage, `"monitor"`: StatusUsage, `"2"`: StatusInvalid})
 }
 
 func TestALongReadIsOneViolation(t *testing.T) {

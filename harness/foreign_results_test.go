@@ -8,6 +8,9 @@ import (
 
 func mapped(t *testing.T, mapping string) FileOptions {
 	t.Helper()
+	if mapping == "" {
+		return FileOptions{}
+	}
 	return FileOptions{Mapping: fileWith(t, mapping)}
 }
 

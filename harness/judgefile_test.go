@@ -242,7 +242,7 @@ func TestALongHistoryIsReadFromItsFile(t *testing.T) {
 		status  Status
 	}{{"write", "1", StatusValid}, {"write", "2", StatusInvalid}, {"append", "[1]", StatusValid}, {"append", "[]", StatusInvalid}} {
 		path := filepath.Join(t.TempDir(), "history.jsonl")
-		if err := os.WriteFile(path, []byte(strings.ReplaceAll(begin, "%F", c.f)+c.read+"}\n"+`{"index":4,"ti`), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(strings.ReplaceAll(begin, "%F", c.f)+c.read+"}\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		j, report, err := FileOptions{}.judge(t.Context(), path, 3)
@@ -253,7 +253,7 @@ func TestALongHistoryIsReadFromItsFile(t *testing.T) {
 		if j.Status != c.status || len(report.History) != 4 || checkers.Find[*checkers.Statistics](j.Results[len(j.Results)-1]).Operations[""].OK != 2 {
 			t.Errorf("%s, read %s: %+v", c.f, c.read, j)
 		}
-		if strings.Contains(notes, "skipped") || !strings.Contains(notes, `{"index":4,"ti`) {
+		if strings.Contains(notes, "skipped") {
 			t.Errorf("%s, read %s: %s", c.f, c.read, notes)
 		}
 		if err := os.WriteFile(path, []byte(edn(c.f, c.read)), 0o600); err != nil {

@@ -58,6 +58,9 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 			return report, err
 		}
 		defer func() { _ = file.Close() }() // only read
+		if info, err := file.Stat(); err == nil && info.Size() == 0 && len(paths) > 1 {
+			return report, fmt.Errorf("%s is empty, so the operations of that client are missing: copy the file again", path)
+		}
 		parts = append(parts, file)
 	}
 	text, err := decoded(io.MultiReader(parts...))

@@ -5,11 +5,12 @@
 // Tests write down the same thing in many ways. So the first operations decide what the values of all are: see
 // [layout].
 //
-// A process that is no integer is no client. A history without any invocations is read as if each process had invoked
-// an operation as soon as its previous one had completed.
+// A process that is no integer is no client, and it is an error if it acts like one. A history without any invocations
+// is read as if each process had invoked an operation as soon as its previous one had completed.
 package jepsen
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -211,11 +212,35 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		return fmt.Errorf("%.100s has no :type: want :invoke, :ok, :fail or :info", form.String())
 	}
 	if o.Process == histories.Nemesis {
+		err := c.checkNoClient(o)
 		o.Type = histories.Info
-		return nil
+		return err
 	}
 	return c.checkMappedInput(form.Items)
 }
+
+// checkNoClient returns an error if a process with a name acts like a client, because its operations would not be
+// judged. A nemesis may have a function with the name of an operation, as when it adds a node, but it gets no result.
+func (c *converter) checkNoClient(o *op) error {
+	meaning := cmp.Or(c.reader.Mapping.Operations[o.F], o.F)
+	isOperation := reading.IsOperation(meaning) || meaning == "get" || meaning == "put"
+	hasResult := o.Type == histories.OK || o.Type == histories.Fail
+	isClient := isOperation || hasResult
+	if isNemesis(o.processName) {
+		isClient = isOperation && hasResult
+	}
+	if !isClient || meaning == reading.Ignore {
+		return nil
+	}
+	remedy := fmt.Sprintf("pass a --mapping with operations: {%.100q: ignore}", o.F)
+	if isOperation {
+		remedy = "remove its lines" // A mapping would ignore this operation of the other clients too.
+	}
+	return fmt.Errorf("the process %.100q acts like a client, but only a process with a number is judged: give each client "+
+		"a number, or if this is no client, %s", o.processName, remedy)
+}
+
+func isNemesis(process string) bool { return strings.Contains(strings.ToLower(process), "nemesis") }
 
 func (o *op) setType(v *edn.Value) (err error) {
 	if o.Type, err = histories.ParseType(v.Text); err == nil {

@@ -54,9 +54,11 @@ func (l *logReader) next(o *op) error {
 }
 
 // operationIn returns the part of a line from the process of an operation on, or nil. A line that begins like one of
-// history.txt is meant as an operation even if its process or its type is wrong.
+// history.txt is meant as an operation even if its process or its type is wrong. So is an operation with a named process
+// that Jepsen's logger has written, unless it is the information of a nemesis.
 func operationIn(line []byte) []byte {
-	for first := len(line) > 0 && line[0] > ' ' && line[0] != ':'; ; first = false {
+	whole := line
+	for first := len(line) > 0 && line[0] > ' '; ; first = false {
 		word, rest := cutWord(line)
 		if len(word) == 0 {
 			return nil
@@ -65,12 +67,28 @@ func operationIn(line []byte) []byte {
 		if len(kind) > 1 && kind[0] == ':' {
 			f, _ := cutWord(after)
 			isNumber := !slices.ContainsFunc(word, func(c byte) bool { return c-'0' > 9 })
-			if isNumber && (first || len(f) > 1 && f[0] == ':' && isType(kind)) || first && string(kind) == ":invoke" {
+			isWellFormed := len(f) > 1 && f[0] == ':' && isType(kind)
+			if isNumber && (first || isWellFormed) || first && word[0] != ':' && string(kind) == ":invoke" {
+				return line
+			}
+			if isWellFormed && isNamedClient(word, kind) && (first || endsWithLogger(whole[:len(whole)-len(line)])) {
 				return line
 			}
 		}
 		line = rest
 	}
+}
+
+// isNamedClient reports whether two words may be the process and the type of a client. They are not if they are a part
+// of a map, which the analysis and error messages print.
+func isNamedClient(process, kind []byte) bool {
+	return string(kind) != ":info" && !bytes.HasSuffix(process, []byte(":type")) && !isNemesis(string(process))
+}
+
+// endsWithLogger reports whether the beginning of a line is only what Jepsen's logger writes before an operation.
+func endsWithLogger(prefix []byte) bool {
+	prefix = bytes.TrimRight(prefix, " \t-:")
+	return bytes.HasSuffix(prefix, []byte("jepsen.util")) || bytes.HasSuffix(prefix, []byte("jepsen.print"))
 }
 
 func isType(keyword []byte) bool {
@@ -105,7 +123,7 @@ func (l *logReader) fill(o *op, line []byte) (err error) {
 		return fmt.Errorf("line %d: %w", l.number, err)
 	}
 	if o.processName != "" && o.processName != "nemesis" { // any word may stand in front of :invoke
-		return fmt.Errorf("line %d: :process %.100s: want a number from 0, or a keyword", l.number, &parts[0])
+		return fmt.Errorf("line %d: :process %.100s: want a number from 0 for each client", l.number, &parts[0])
 	}
 	o.F, o.value, o.size = parts[2].Text, parts[3], l.forms.Size()
 	if rest := bytes.TrimSpace(l.forms.Rest()); len(rest) > 0 {

@@ -62,7 +62,7 @@ func (m *meanings) interpret(o *op) {
 		if m.reader.Mapping.Operations[o.name] == reading.Ignore {
 			m.operations[o.name] = reading.Ignore
 		}
-		if o.processName != "nemesis" && len(m.processes) < maxProcessNames {
+		if !isNemesis(o.processName) && len(m.processes) < maxProcessNames {
 			m.processes[o.processName] = true
 		}
 	case o.Type != histories.Invoke && len(m.reader.Mapping.Outcomes) > 0:

@@ -19,8 +19,8 @@ import (
 // etcdWatch is the function of these operations, and their key, which keeps them apart from the requests to the store.
 const etcdWatch = "etcd-watch"
 
-// readWatches reads the files of watches, after the operations. Each watch gets a process of its own. The notes name
-// the empty files, which the tests never write.
+// readWatches reads the files of watches, after the operations. Each watch gets a process of its own. An empty file
+// is an error, because the tests never write one.
 func (f *file) readWatches(files map[string]io.Reader) (notes []string, err error) {
 	process := int64(0)
 	requestLists := len(f.lists)
@@ -39,7 +39,8 @@ func (f *file) readWatches(files map[string]io.Reader) (notes []string, err erro
 			return nil, fmt.Errorf("read the watches in %s: %w", name, err)
 		}
 		if process <= first {
-			notes = append(notes, name+" is empty, so the watches of that client are not checked")
+			return nil, fmt.Errorf("%s is empty, so the watches of that client cannot be checked: copy the file again, or "+
+				"remove it", name)
 		}
 	}
 	if !f.reportsCreation && dropCreation(f.lists[requestLists:]) {

@@ -4,7 +4,6 @@
 package reading
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -104,12 +103,17 @@ type Section struct {
 	choices  []string
 }
 
+// operations are what the operation of a client can mean.
+var operations = strings.Fields(`read write cas delete append append-returning-old versioned-put add add-and-get
+	subtract subtract-and-get enqueue dequeue drain acquire release transfer broadcast echo generate txn`)
+
+// IsOperation reports whether a name is one of the meanings that the operation of a client can have.
+func IsOperation(name string) bool { return slices.Contains(operations, name) }
+
 // Sections returns the parts of a mapping in the order in which people read them.
 func (m Mapping) Sections() []Section {
 	return []Section{
-		{"operations", m.Operations, strings.Fields(`read write cas delete append append-returning-old versioned-put add
-			add-and-get subtract subtract-and-get enqueue dequeue drain acquire release transfer broadcast echo generate txn
-			ignore`)},
+		{"operations", m.Operations, append(slices.Clip(operations), Ignore)},
 		{"input", m.Input, strings.Fields("operation key value expected version node time stale final ignore")},
 		{"output", m.Output, strings.Fields(`value outcome token owner old new version revision refused error attempts time
 			ignore`)},
@@ -123,8 +127,7 @@ func ParseMapping(r io.Reader) (m Mapping, err error) {
 	if err != nil {
 		return m, err
 	}
-	err = yamlfile.DecodeFirst("the mapping", text, &m)
-	if err != nil && !errors.Is(err, io.EOF) {
+	if err := yamlfile.Decode(text, &m); err != nil {
 		return m, fmt.Errorf("want the sections operations, input, output and outcomes: %w",
 			mistakes.InYAML(err, reflect.TypeFor[Mapping]()))
 	}

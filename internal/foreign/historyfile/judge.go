@@ -206,6 +206,11 @@ func (h *History) applicable() []checkers.Checker {
 		why := missingBeginning + h.cut.late + ", which only a change from that part can explain"
 		all = append(all, undecidable{name: "beginning", why: why})
 	}
+	if h.report.Truncated != "" {
+		why := "the last line is incomplete, and may have shown a violation: " + h.report.Truncated +
+			"; copy the file again, or remove that line"
+		all = append(all, undecidable{name: "end", why: why})
+	}
 	if slices.ContainsFunc(h.others, reportsTerm) {
 		all = append(all, &checkers.Leaders{}, &checkers.Invariants{})
 	}
@@ -274,6 +279,7 @@ type undecidable struct{ name, why string }
 // undecidableTitles has a title for each kind of verdict that an [undecidable] causes.
 var undecidableTitles = map[string]string{
 	"undecided-beginning":   "The beginning of the history is missing",
+	"undecided-end":         "The end of the history is missing",
 	"undecided-invocations": "The history has no invocations",
 	"undecided-mapping":     "The meaning of a result is not known",
 	"undecided-operations":  "The meaning of an operation is not known",

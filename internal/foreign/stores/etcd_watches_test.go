@@ -90,13 +90,13 @@ func TestTheWatchesInAReportOfEtcdAreChecked(t *testing.T) {
 	}
 }
 
-func TestAnEmptyFileOfWatchesIsNamed(t *testing.T) {
-	reader := porcupinejson.Reader{Watches: map[string]io.Reader{
-		"cut.json": strings.NewReader(""), "idle.json": strings.NewReader(watchJSON(`"Key":"k"`, "")),
-	}}
-	report, err := reader.Scan(strings.NewReader(watchedRequests), collect(new([]histories.Event)))
-	if notes := fmt.Sprint(report.Notes); err != nil || !strings.Contains(notes, "cut.json") || strings.Contains(notes, "idle") {
-		t.Error(notes, err)
+func TestAnEmptyFileOfWatchesIsRefused(t *testing.T) {
+	for text, isRefused := range map[string]bool{"": true, "\n": true, watchJSON(`"Key":"k"`, ""): false} {
+		reader := porcupinejson.Reader{Watches: map[string]io.Reader{"watch.json": strings.NewReader(text)}}
+		_, err := reader.Scan(strings.NewReader(watchedRequests), collect(new([]histories.Event)))
+		if (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "watch.json is empty") {
+			t.Errorf("%q: %v", text, err)
+		}
 	}
 }
 
