@@ -5,7 +5,6 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -380,9 +379,8 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper) (string, error) {
 	if err != nil {
 		return "", harness.InvalidValue("--config", path, "a readable YAML file: "+err.Error())
 	}
-	var raw map[string]any
-	err = yamlfile.Decode(data, &raw)
-	if err != nil && !errors.Is(err, io.EOF) {
+	raw, err := decodeConfig(data)
+	if err != nil {
 		return "", harness.InvalidValue("--config", path, "a YAML file with a value for each key: "+err.Error())
 	}
 	for key := range raw {

@@ -240,9 +240,8 @@ func newVersion() *cobra.Command {
 	}
 }
 
-// announceBuilds lets a command say on standard error what it builds, unless it has --quiet. Warnings always go there.
+// announceBuilds lets a command say on standard error what it builds, unless it has --quiet.
 func announceBuilds(cmd *cobra.Command, _ []string) {
-	announce.WarnTo(cmd.ErrOrStderr())
 	line := &progress.Line{Out: progressTo(cmd, cmd.ErrOrStderr())}
 	cmd.SetContext(announce.To(cmd.Context(), func(text string) { line.Say(reports.Lines(text)) }))
 }

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/spf13/cobra"
 )
 
 func TestOnlyTheFaultsOfAPlanThatAnOlderBuildSavedAreOptional(t *testing.T) {
@@ -29,31 +27,6 @@ func TestOnlyTheFaultsOfAPlanThatAnOlderBuildSavedAreOptional(t *testing.T) {
 				t.Errorf("%q are optional, want %q: %v", plan.OptionalFaults, c.want, err)
 			}
 		})
-	}
-}
-
-func TestAnUnusedSettingIsAWarning(t *testing.T) {
-	const system = `name: x
-ports: {client: {number: 1}}
-start: [node, '{{.Setting "tick"}}']
-client: {program: [client]}
-vary: `
-	t.Chdir(t.TempDir())
-	for vary, want := range map[string]int{"{tick: [1]}": 0, "{tick: [1], spare: [1]}": 1} {
-		if err := os.WriteFile("x.yaml", []byte(system+vary), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var out strings.Builder
-		cmd := &cobra.Command{Use: "config"}
-		cmd.SetErr(&out)
-		addPlanFlags(cmd)
-		if err := cmd.ParseFlags([]string{"--system=x.yaml"}); err != nil {
-			t.Fatal(err)
-		}
-		_, err := resolve(cmd)
-		if err != nil || strings.Count(out.String(), "warning: x.yaml: line 5: vary.") != want {
-			t.Errorf("%s: %q, want %d warnings: %v", vary, &out, want, err)
-		}
 	}
 }
 

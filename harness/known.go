@@ -4,18 +4,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -103,7 +102,7 @@ func (p *Plan) ReadKnownFiles(dir string) error {
 		if err != nil {
 			return InvalidValue("known", item, shippedFindings+", or a YAML file with a list of entries: "+err.Error())
 		}
-		entries, err := parseKnown(item, text)
+		entries, err := parseKnown(text)
 		if err != nil {
 			return &UsageError{"known", item, err.Error()}
 		}
@@ -113,15 +112,15 @@ func (p *Plan) ReadKnownFiles(dir string) error {
 	return nil
 }
 
-// parseKnown reads a list of entries, which may be under the key known, as a verdict suggests them. name says in a
-// warning where the text comes from.
-func parseKnown(name string, text []byte) (known.List, error) {
+// parseKnown reads a list of entries, which may be under the key known, as a verdict suggests them.
+func parseKnown(text []byte) (known.List, error) {
 	var file knownFile
-	if err := yamlfile.DecodeFirst(name, text, &file); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
+	err := yamlfile.Decode(text, &file)
+	if errors.Is(err, yamlfile.ErrEmpty) {
+		return nil, fmt.Errorf("%w: want a list of entries, or [] for none", err)
 	}
-	if file.written == nil {
-		return nil, nil
+	if err != nil {
+		return nil, err
 	}
 	entries := entriesOf(file.entries)
 	for _, entry := range entries {
@@ -129,11 +128,7 @@ func parseKnown(name string, text []byte) (known.List, error) {
 			return nil, fmt.Errorf("%s: %w", entry, err)
 		}
 	}
-	entries, warnings := entries.WithoutEmptyConditions(file.written)
-	for _, warning := range warnings {
-		announce.Warning("%s: %s", name, warning)
-	}
-	return entries, nil
+	return entries, known.CheckConditions(file.written)
 }
 
 // knownFile is a list of entries as it is decoded, and as it was written.
@@ -170,17 +165,24 @@ func entriesOf(written []command.Known) known.List {
 
 func itemsOf(entries known.List) KnownFindings { return lists.Map(entries, known.Entry.JSON) }
 
-// ownKnown returns the entries of the key known.
+// ownKnown returns the entries of the key known. It leaves out one with an empty condition, so that a stored run opens,
+// and [resolvedPlan.validateKnown] refuses it in a new one.
 func (p Plan) ownKnown() (all known.List, err error) {
 	if err := p.ReadKnownFiles(""); err != nil {
 		return nil, err
 	}
+	isListed := make(map[known.Entry]bool)
 	for _, item := range p.Known {
 		entries, err := p.entriesOfItem(item)
-		if err != nil {
+		if err != nil && !errors.Is(err, yamlfile.ErrEmptyValue) {
 			return nil, &UsageError{"known", item, err.Error()}
 		}
-		all = append(all, lists.Filter(entries, func(entry known.Entry) bool { return !slices.Contains(all, entry) })...)
+		for _, entry := range entries {
+			if !isListed[entry] {
+				isListed[entry] = true
+				all = append(all, entry)
+			}
+		}
 	}
 	return all, nil
 }
@@ -189,11 +191,14 @@ func (p *Plan) entriesOfItem(item string) (known.List, error) {
 	if item == shippedFindings {
 		return p.shippedEntries(), nil
 	}
-	entries, err := parseKnown(item, []byte("["+item+"]"))
+	entries, err := parseKnown([]byte("[" + item + "]"))
+	if err != nil {
+		return nil, err
+	}
 	for _, entry := range entries {
 		entries = append(entries, shipped.Successors(p.System, entry)...)
 	}
-	return entries, err
+	return entries, nil
 }
 
 // shippedEntries returns the open bugs of the system. The program of a system file may use any library.
@@ -244,8 +249,14 @@ func (p *resolvedPlan) shippedHint() string {
 
 // validateKnown checks the entries of the key known.
 func (p *resolvedPlan) validateKnown() error {
+	for _, item := range lists.Filter(p.Known, isEntry) {
+		if _, err := p.entriesOfItem(item); err != nil {
+			return &UsageError{"known", item, err.Error()}
+		}
+	}
+	names := p.namesInKnown()
 	for _, entry := range p.system.known {
-		if err := p.checkNamesIn(entry); err != nil {
+		if err := names.check(entry); err != nil {
 			return &UsageError{"known", entry.String(), err.Error()}
 		}
 	}
@@ -254,26 +265,34 @@ func (p *resolvedPlan) validateKnown() error {
 
 // checkKnownKinds checks the entries of the system file.
 func (p *resolvedPlan) checkKnownKinds() error {
+	names := p.namesInKnown()
 	for i, entry := range entriesOf(p.system.file.Known) {
-		if err := p.checkNamesIn(entry); err != nil {
+		if err := names.check(entry); err != nil {
 			return fmt.Errorf("known[%d].%w", i, err)
 		}
 	}
 	return nil
 }
 
-// checkNamesIn rejects a known finding of a kind that no checker reports, or of a rule or a fault that does not exist.
-func (p *resolvedPlan) checkNamesIn(entry known.Entry) error {
+// knownNames has the values that the keys of a known finding may have. Each list is made at its first use.
+type knownNames struct{ kinds, rules, faults func() []string }
+
+func (p *resolvedPlan) namesInKnown() knownNames {
+	return knownNames{sync.OnceValue(p.kindsOfKnown), sync.OnceValue(rulesOfKnown), sync.OnceValue(faultsOfKnown)}
+}
+
+// check rejects a known finding of a kind that no checker reports, or of a rule or a fault that does not exist.
+func (n knownNames) check(entry known.Entry) error {
 	for _, field := range []struct {
 		key, value, problem, advice string
 		valid                       func() []string
 	}{
 		{
 			"kind", entry.Kind, "no finding has the kind",
-			"copy it from the output of the finding, or from kind in its verdict.json", p.kindsOfKnown,
+			"copy it from the output of the finding, or from kind in its verdict.json", n.kinds,
 		},
-		{"rule", entry.Rule, "there is no rule", "checker rules --list has them", rulesOfKnown},
-		{"fault", entry.Fault, "there is no fault", "checker faults lists them", faultsOfKnown},
+		{"rule", entry.Rule, "there is no rule", "checker rules --list has them", n.rules},
+		{"fault", entry.Fault, "there is no fault", "checker faults lists them", n.faults},
 		{"cause", entry.Cause, "there is no cause", "docs/real-bugs.md lists them", openbugs.Causes},
 	} {
 		if field.value == "" || slices.Contains(field.valid(), field.value) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 )
@@ -73,20 +72,17 @@ func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
 	}
 }
 
-func TestAnEntryWithAnEmptyConditionMatchesNothingAndGetsAWarning(t *testing.T) {
+func TestAnEntryWithAnEmptyConditionIsRefusedButAStoredRunOpens(t *testing.T) {
 	const other = "{kind: lost-write, note: }"
-	t.Cleanup(func() { announce.WarnTo(os.Stderr) })
 	for condition, isEmpty := range map[string]bool{
 		"log: #124 from the cache": true, "match: ''": true, "rule: ~": true, "fault: null": true, "cause:": true,
 		"log: '#124 from the cache'": false, "name:": false,
 	} {
-		list := "\n  -\n  - kind: stale-read\n    " + condition + "\n  - " + other + "\n"
+		list := "\n  - kind: stale-read\n    " + condition + "\n  - " + other + "\n"
 		system := "name: store\nports: {client: {number: 1}}\nstart: [store]\nclient: {program: [cat]}\n"
 		for place, text := range map[string]string{"list": list, "plan": "known:" + list, "system": system + "known:" + list} {
-			var warnings strings.Builder
-			announce.WarnTo(&warnings)
 			path := filepath.Join(t.TempDir(), "file.yaml")
-			err := os.WriteFile(path, []byte(strings.Replace(text, "known:\n  -\n", "known:\n", 1)), 0o600)
+			err := os.WriteFile(path, []byte(text), 0o600)
 			plan := DefaultPlan()
 			switch place {
 			case "list":
@@ -100,15 +96,17 @@ func TestAnEntryWithAnEmptyConditionMatchesNothingAndGetsAWarning(t *testing.T) 
 			if err != nil {
 				t.Fatal(err)
 			}
-			resolved, err := plan.resolve()
-			if err != nil {
-				t.Fatalf("%s in a %s: %v", condition, place, err)
+			err = plan.Validate()
+			if (err != nil) != isEmpty || isEmpty && !strings.Contains(err.Error(), "is empty: remove that key") {
+				t.Errorf("%s in a %s: %v", condition, place, err)
 			}
-			entries := resolved.knownFindings()
-			said := warnings.String() + strings.Join(plan.Warnings(), "\n")
+			if place == "list" && isEmpty {
+				continue // A run stores the entries of a file, and not its name.
+			}
+			entries := mustResolve(t, plan).knownFindings()
 			hasEntry := slices.ContainsFunc(entries, func(e known.Entry) bool { return e.Kind == "stale-read" })
-			if hasEntry == isEmpty || strings.Contains(said, "matches nothing") != isEmpty || !entries.Has("lost-write", "") {
-				t.Errorf("%s in a %s gives %v, with the warnings %q", condition, place, entries, said)
+			if hasEntry == isEmpty || !entries.Has("lost-write", "") {
+				t.Errorf("%s in a %s gives %v", condition, place, entries)
 			}
 		}
 	}

@@ -230,7 +230,7 @@ func LoadPlan(path string) (Plan, error) {
 		return Plan{}, fmt.Errorf("read plan: %w", err)
 	}
 	plan := DefaultPlan()
-	if err := yamlfile.DecodeFirst(path, data, &plan); err != nil {
+	if err := yamlfile.DecodeSaved(data, &plan); err != nil {
 		return Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Plan]()))
 	}
 	if rundir.PredatesRequiredFaults(path) {

@@ -79,7 +79,7 @@ func read(path string) (Case, error) {
 // parse parses the file of a case. The path of its schedule is relative to dir.
 func parse(name, dir string, data []byte) (Case, error) {
 	c := Case{Name: name, Plan: harness.DefaultPlan()}
-	if err := yamlfile.DecodeFirst("the regression "+name, data, &c); err != nil {
+	if err := yamlfile.Decode(data, &c); err != nil {
 		return c, mistakes.InYAML(err, reflect.TypeFor[Case]())
 	}
 	if c.About == "" || c.Link == "" || len(c.By) == 0 || c.Budget <= 0 {

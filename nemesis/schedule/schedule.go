@@ -111,11 +111,21 @@ func Load(path string) (Schedule, error) {
 	return s, nil
 }
 
-// Parse reads a schedule from YAML. Durations have a unit, as in 2.5s. An unknown key is an error.
+// noFaults is the remedy for a file that asks for nothing.
+const noFaults = `want steps, draw or script; for a run without faults, write "steps: []"`
+
+// Parse reads a schedule from YAML. Durations have a unit, as in 2.5s. An unknown key is an error, and so is a text
+// without steps, random steps or a script, because it is usually the output of a program that has failed.
 func Parse(data []byte) (Schedule, error) {
 	var s Schedule
-	if err := yamlfile.Decode(data, &s); err != nil && !errors.Is(err, io.EOF) {
+	err := yamlfile.Decode(data, &s)
+	switch {
+	case errors.Is(err, yamlfile.ErrEmpty):
+		return Schedule{}, fmt.Errorf("%w: %s", err, noFaults)
+	case err != nil:
 		return Schedule{}, mistakes.InYAML(err, reflect.TypeFor[Schedule]())
+	case s.Steps == nil && len(s.Random) == 0 && s.Script == nil:
+		return Schedule{}, errors.New("the file has no faults: " + noFaults)
 	}
 	return s, nil
 }

@@ -40,6 +40,7 @@ type System struct {
 
 	failure       firstError // of a template for a command, a file or a call
 	unreadLearner firstError // of members.list.learner, for a member that was made a learner
+	wrongIndex    firstError // of an index in the status that a client program has answered
 	omitted       omissions
 }
 

@@ -401,7 +401,7 @@ func TestErrorsInAFileAreReported(t *testing.T) {
 
 func TestAnEmptyFileIsReported(t *testing.T) {
 	for _, text := range []string{"", "# nothing yet\n"} {
-		if _, err := load(t, text); err == nil || !strings.HasSuffix(err.Error(), ": the file is empty") {
+		if _, err := load(t, text); err == nil || !strings.Contains(err.Error(), ": the file is empty") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

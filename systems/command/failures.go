@@ -167,6 +167,9 @@ func (s *System) mistake() error {
 	if err := s.spec.Status.leader.mistake(true); err != nil {
 		return doubts.Misreading{Part: doubts.PartRoles, Err: err}
 	}
+	if err := s.wrongIndex.get(); err != nil {
+		return doubts.Misreading{Part: doubts.PartIndexes, Err: err}
+	}
 	return nil
 }
 

@@ -172,14 +172,8 @@ func defaultGRPCRules() (rules []Answer) {
 	return rules
 }
 
-// warningsOfGRPC describes unused keys, and the rules of changes that conclude too much from a code.
+// warningsOfGRPC describes the rules of changes that conclude too much from a code.
 func (s *Spec) warningsOfGRPC() (warnings []string) {
-	if len(s.Protos) > 0 && !s.UsesGRPC() {
-		warnings = append(warnings, "protos: it has no effect, because no request calls a gRPC method")
-	}
-	if len(s.Protos) == 0 && len(s.ProtoPaths) > 0 {
-		warnings = append(warnings, "proto-paths: it has no effect, because the file has no key protos")
-	}
 	for _, r := range s.grpcRequests() {
 		isChange := r == s.Client.Delete || strings.Contains(r.Body, ".Value")
 		for i, a := range r.Answers {

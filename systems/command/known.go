@@ -2,7 +2,6 @@ package command
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -43,34 +42,20 @@ func (s *Spec) checkKnown() error {
 		for _, entry := range s.Known {
 			written = append(written, known.Entry(entry))
 		}
-		kept, warnings := written.WithoutEmptyConditions(yamlfile.ValueOf(s.root, "known"))
+		var kept known.List
+		kept, s.emptyCondition = written.WithoutEmptyConditions(yamlfile.ValueOf(s.root, "known"))
 		s.Known = nil
 		for _, entry := range kept {
 			s.Known = append(s.Known, Known(entry))
 		}
-		s.ignoredKnown = warnings
 	}
+	positions := make(map[string]int)
 	for i, entry := range s.Known {
-		isSame := func(other Known) bool { return known.Entry(other).String() == known.Entry(entry).String() }
-		if first := slices.IndexFunc(s.Known, isSame); first < i {
+		text := known.Entry(entry).String()
+		if first, isRepeated := positions[text]; isRepeated {
 			return fmt.Errorf("known[%d]: it repeats known[%d]", i, first)
 		}
+		positions[text] = i
 	}
 	return nil
-}
-
-// warningsOfKnown names the entries of the list known that are empty, or that have an empty condition.
-func (s *Spec) warningsOfKnown() (warnings []string) {
-	if s.root == nil {
-		return nil
-	}
-	for i, entry := range yamlfile.ValueOf(s.root, "known").Content {
-		if entry.ShortTag() == "!!null" {
-			warnings = append(warnings, fmt.Sprintf("known[%d]: the entry is empty, so it has no effect", i))
-		}
-	}
-	for _, warning := range s.ignoredKnown {
-		warnings = append(warnings, "known: "+warning)
-	}
-	return warnings
 }

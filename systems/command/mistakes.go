@@ -6,15 +6,18 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
 // Check returns the first mistake with which the file could be run, but would test less than it says. workloads are the
 // names of all workloads. [Parse] accepts such files, so that their recorded runs can still be judged.
-func (s *Spec) Check(workloads []string) error { return s.withLine(s.check(workloads)) }
+func (s *Spec) Check(workloads []string) error {
+	if err := s.withLine(s.check(workloads)); err != nil {
+		return err
+	}
+	return s.checkAllIsUsed()
+}
 
 func (s *Spec) check(workloads []string) error {
 	_, err := s.readTemplates(2)
@@ -42,41 +45,15 @@ func (s *Spec) check(workloads []string) error {
 	return nil
 }
 
-// Warnings describes the parts of the file that have no effect.
+// Warnings describes the parts of the file that probably say something else than their author has meant.
 func (s *Spec) Warnings() []string {
-	templates, err := s.readTemplates(2)
-	if err != nil {
-		return nil // Check reports the error, unless the install command has yet to write the template
-	}
-	texts := []any{s}
-	for _, t := range templates {
-		texts = append(texts, t.text)
-	}
-	warnings := slices.Concat(s.warningsOfSequences(), s.warningsOfKnown(), s.warningsOfGRPC(), s.warningsOfRetention())
-	if s.CreatesData != nil && s.Data == "" {
-		warnings = append(warnings, "creates-data: it has no effect, because the file has no key data")
-	}
-	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
-		if !usesSetting(texts, name) {
-			warnings = append(warnings,
-				fmt.Sprintf(`vary.%s: no template has {{.Setting %[1]q}}, so its values have no effect`, name))
-		}
-	}
+	warnings := slices.Concat(s.warningsOfSequences(), s.warningsOfGRPC(), s.warningsOfRetention())
 	for i, warning := range warnings {
 		if s.CopyOf == nil { // the lines of a copy are not those of the user's file
 			warnings[i] = s.withLine(errors.New(warning)).Error()
 		}
 	}
 	return warnings
-}
-
-// usesSetting reports whether some template within data may ask for a setting.
-func usesSetting(data any, name string) (used bool) {
-	secrets.Rewrite(data, func(text string) string { // it visits every string
-		used = used || strings.Contains(text, ".Setting") && strings.Contains(text, name)
-		return text
-	})
-	return used
 }
 
 // expectsAllByAccident reports whether expected-errors matches the empty beginning of every text. The pattern .* is

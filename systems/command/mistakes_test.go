@@ -22,7 +22,7 @@ func TestMistakesThatWouldWeakenATestAreRejected(t *testing.T) {
 		oneSetting:                   "",
 		"---\n" + oneSetting + "---": "",
 		oneSetting + "---\nleader-line: 'term (\\d+)'":                           "line 9 begins a second document",
-		requestsFile + "vary: {tick: [1], snapshot: [1, 2]}":                     "",
+		requestsFile + "vary: {tick: [1], snapshot: [1, 2]}":                     "vary.snapshot: its values have no effect",
 		oneSetting + "expected-errors: 'timeout|'":                               "matches every error",
 		oneSetting + "expected-errors: '(timeout)?'":                             "matches every error",
 		oneSetting + "expected-errors: '.*'":                                     "",

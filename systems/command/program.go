@@ -54,7 +54,7 @@ type answer struct {
 	Leader string `json:"leader"` // its name or address; also with not-leader
 	Role   string `json:"role"`
 	Term   uint64 `json:"term"`
-	// The indexes of a status. Anything but a natural number counts as none, because older programs may use these names.
+	// These are the indexes of a status. They are read by [indexIn], so that a wrong one does not cost the role.
 	Last     json.RawMessage `json:"last"`
 	Commit   json.RawMessage `json:"commit"`
 	Snapshot json.RawMessage `json:"snapshot"`
@@ -162,7 +162,8 @@ func (c *programClient) status(ctx context.Context) (histories.Status, error) {
 func (c *programClient) statusOf(r answer) histories.Status {
 	status := histories.Status{
 		Up: true, Loose: !c.spec.Status.Consistent, Term: r.Term, Role: cmp.Or(strings.ToLower(r.Role), "follower"),
-		Leader: c.nodeAt(r.Leader), Last: indexIn(r.Last), Commit: indexIn(r.Commit), Snapshot: indexIn(r.Snapshot),
+		Leader: c.nodeAt(r.Leader),
+		Last:   c.index("last", r.Last), Commit: c.index("commit", r.Commit), Snapshot: c.index("snapshot", r.Snapshot),
 	}
 	if status.Role == "leader" || r.Role == "" && status.Leader == c.node {
 		status.Role, status.Leader = "leader", c.node
@@ -170,13 +171,28 @@ func (c *programClient) statusOf(r answer) histories.Status {
 	return status
 }
 
-// indexIn returns the index in a field of an answer, as a number or as text; 0 if it has none.
-func indexIn(field json.RawMessage) uint64 {
-	index, err := strconv.ParseUint(strings.Trim(string(field), `"`), 10, 64)
-	if err != nil {
-		return 0
+// index returns the index in a field of a status. If the field has something else, it records the mistake.
+func (c *programClient) index(name string, field json.RawMessage) uint64 {
+	index, isValid := indexIn(field)
+	if !isValid {
+		c.system.wrongIndex.note(fmt.Errorf("client.program answers a status with %q: %s, so the indexes are not checked: "+
+			"want a natural number, or omit the field", name, excerpt(field)))
 	}
 	return index
+}
+
+// indexIn returns the index in a field of an answer, as a number or as text. It returns 0 if the node has none yet,
+// which a log that counts from 0 may report as -1.
+func indexIn(field json.RawMessage) (index uint64, isValid bool) {
+	text := strings.Trim(string(field), `"`)
+	if len(field) == 0 || text == "null" || text == "-1" {
+		return 0, true
+	}
+	index, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		return 0, false
+	}
+	return index, true
 }
 
 // stateByProgram starts a client program to ask it for the state of its node.

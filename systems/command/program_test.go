@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -162,11 +163,11 @@ func TestAProgramThatDoesNotStartIsReported(t *testing.T) {
 
 func TestAProgramReportsTheStatusOfItsNode(t *testing.T) {
 	for answer, want := range map[string]histories.Status{
-		`"last":9,"commit":"7","snapshot":[]`: {Up: true, Loose: true, Role: "follower", Last: 9, Commit: 7},
-		`"role":"Leader","term":4`:            {Up: true, Loose: true, Role: "leader", Leader: "n1", Term: 4},
-		`"leader":"n1"`:                       {Up: true, Loose: true, Role: "leader", Leader: "n1"},
-		`"leader":"n2"`:                       {Up: true, Loose: true, Role: "follower", Leader: "n2"},
-		`"role":"candidate","leader":"n1"`:    {Up: true, Loose: true, Role: "candidate", Leader: "n1"},
+		`"last":9,"commit":"7","snapshot":null`: {Up: true, Loose: true, Role: "follower", Last: 9, Commit: 7},
+		`"role":"Leader","term":4`:              {Up: true, Loose: true, Role: "leader", Leader: "n1", Term: 4},
+		`"leader":"n1"`:                         {Up: true, Loose: true, Role: "leader", Leader: "n1"},
+		`"leader":"n2"`:                         {Up: true, Loose: true, Role: "follower", Leader: "n2"},
+		`"role":"candidate","leader":"n1"`:      {Up: true, Loose: true, Role: "candidate", Leader: "n1"},
 	} {
 		script := `echo ready; read -r line; case $line in *'"f":"status"'*) echo '{"id":1,"type":"ok",` + answer + `}';; esac; read -r line`
 		client := &programClient{
@@ -177,6 +178,27 @@ func TestAProgramReportsTheStatusOfItsNode(t *testing.T) {
 			t.Errorf("%s: %+v, %v", answer, got, err)
 		}
 		_ = client.Close()
+	}
+}
+
+func TestAnIndexThatIsNoNaturalNumberIsAMistakeOfTheProgram(t *testing.T) {
+	for field, isWrong := range map[string]bool{
+		`"last":9`: false, `"last":"9"`: false, `"snapshot":null`: false, `"snapshot":-1`: false, `"other":[]`: false,
+		`"last":[2,9]`: true, `"commit":7.5`: true, `"commit":"none"`: true, `"snapshot":-4`: true, `"snapshot":false`: true,
+	} {
+		script := `echo ready; read -r line; echo '{"id":1,"type":"ok","role":"leader",` + field + `}'; read -r line`
+		system := &System{spec: loaded(t, bareSystem+"start: [node]\nstatus: {program: true}\n")}
+		client := &programClient{
+			spec: system.spec, system: system, node: "n1", argv: []string{"sh", "-c", script},
+			nodeAt: func(leader string) string { return leader },
+		}
+		if status, err := client.status(t.Context()); err != nil || status.Role != "leader" {
+			t.Errorf("%s: %+v, %v", field, status, err)
+		}
+		_ = client.Close()
+		if err := system.mistake(); (err != nil) != isWrong || isWrong && doubts.PartOf(err) != doubts.PartIndexes {
+			t.Errorf("%s: the mistake is %v", field, err)
+		}
 	}
 }
 

@@ -3,7 +3,9 @@ package command
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 
@@ -73,51 +75,50 @@ func replaceDays(root *yaml.Node) {
 // shortestRetention is the time below which hardly any value can be read back before it may vanish.
 const shortestRetention = time.Second
 
-// warningsOfRetention returns the retentions that promise something else than they seem to, or nearly nothing.
-func (s *Spec) warningsOfRetention() (warnings []string) {
-	if s.root == nil {
-		return nil
-	}
+// checkRetentionsAreUsed rejects a count or a time that would be skipped or rounded, because the retention would then
+// promise something else than it seems to.
+func (s *Spec) checkRetentionsAreUsed() error {
 	for name, written := range retentionsIn(s.root) {
 		change := s.Client.Changes[name]
 		if change == nil || change.Retention == nil {
 			continue
 		}
-		warn := func(key, problem string) {
-			if problem != "" {
-				warnings = append(warnings, fmt.Sprintf("client.changes.%s.retention.%s: %s", name, key, problem))
-			}
+		where := "client.changes." + name + ".retention"
+		count := yamlfile.ValueOf(written, "count")
+		switch {
+		case !count.IsZero() && change.Retention.Count == 0:
+			return fmt.Errorf("%s.count: it sets no limit: write a count of 1 or more, or remove it", where)
+		case count.Kind == yaml.ScalarNode && count.ShortTag() == "!!float":
+			return fmt.Errorf("%s.count: %s would be read as %d: write a whole number without separators", where,
+				count.Value, change.Retention.Count)
+		case !yamlfile.ValueOf(written, "time").IsZero() && change.Retention.Time == 0:
+			return fmt.Errorf("%s.time: it sets no limit: write a time above 0, or remove it", where)
 		}
-		warn("count", change.Retention.problemOfCount(yamlfile.ValueOf(written, "count")))
-		warn("time", change.Retention.problemOfTime(yamlfile.ValueOf(written, "time")))
+	}
+	return nil
+}
+
+// warningsOfRetention returns the retentions that promise nearly nothing, or that limit nothing.
+func (s *Spec) warningsOfRetention() (warnings []string) {
+	for _, name := range slices.Sorted(maps.Keys(s.Client.Changes)) {
+		change := s.Client.Changes[name]
+		if change == nil || change.Retention == nil {
+			continue
+		}
+		warn := func(key, problem string) {
+			warnings = append(warnings, fmt.Sprintf("client.changes.%s.retention.%s: %s", name, key, problem))
+		}
+		kept := change.Retention
+		if kept.Count == 1 {
+			warn("count", "only the latest value must stay, so hardly any loss can be noticed")
+		}
+		if kept.Count >= math.MaxInt32 {
+			warn("count", "no test sends so many changes, so this sets no limit; `shown-by` promises that values stay "+
+				"for ever")
+		}
+		if kept.Time > 0 && kept.Time < shortestRetention {
+			warn("time", fmt.Sprintf("a value may vanish after %s, so hardly any loss can be noticed", kept.Time))
+		}
 	}
 	return warnings
-}
-
-func (r *Retention) problemOfCount(written *yaml.Node) string {
-	switch {
-	case written.IsZero():
-		return ""
-	case r.Count == 0:
-		return "a count that is empty or less than 1 sets no limit, so only the time applies"
-	case written.ShortTag() == "!!float":
-		return fmt.Sprintf("%s is read as %d; write a whole number without separators", written.Value, r.Count)
-	case r.Count == 1:
-		return "only the latest value must stay, so hardly any loss can be noticed"
-	case r.Count >= math.MaxInt32:
-		return "no test sends so many changes, so this sets no limit; `shown-by` promises that values stay for ever"
-	}
-	return ""
-}
-
-func (r *Retention) problemOfTime(written *yaml.Node) string {
-	switch {
-	case written.IsZero():
-		return ""
-	case r.Time == 0:
-		return "a time that is empty or 0 sets no limit, so only the count applies"
-	case r.Time < shortestRetention:
-		return fmt.Sprintf("a value may vanish after %s, so hardly any loss can be noticed", r.Time)
-	}
-	return ""
 }

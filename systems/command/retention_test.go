@@ -31,13 +31,8 @@ func TestASenselessRetentionGetsAWarning(t *testing.T) {
 		"{count: 100, time: 7d}":       "",
 		"{count: 2}":                   "",
 		"{time: 1s}":                   "",
-		"{count: 1.000}":               "retention.count: 1.000 is read as 1",
 		"{count: 1}":                   "retention.count: only the latest",
 		"{count: 9223372036854775807}": "retention.count: no test sends",
-		"{count: 0, time: 5s}":         "only the time applies",
-		"{count: , time: 5s}":          "only the time applies",
-		"{count: 5, time: }":           "only the count applies",
-		"{count: 5, time: 0s}":         "only the count applies",
 		"{time: 1ns}":                  "retention.time: a value may vanish after 1ns",
 	} {
 		spec, err := Parse("system.yaml", []byte(withRetention(retention)), ".")
@@ -48,5 +43,18 @@ func TestASenselessRetentionGetsAWarning(t *testing.T) {
 		if got := strings.Join(spec.Warnings(), "; "); !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s: the warning is %q, want %q", retention, got, want)
 		}
+	}
+}
+
+func TestARetentionThatWouldBeSkippedOrRoundedIsRefused(t *testing.T) {
+	for retention, want := range map[string]string{
+		"{count: 100, time: 7d}": "",
+		"{count: 1.000}":         "retention.count: 1.000 would be read as 1",
+		"{count: 0, time: 5s}":   "retention.count: it sets no limit",
+		"{count: , time: 5s}":    "retention.count: it sets no limit",
+		"{count: 5, time: }":     "retention.time: it sets no limit",
+		"{count: 5, time: 0s}":   "retention.time: it sets no limit",
+	} {
+		wantRefusal(t, withRetention(retention), want)
 	}
 }

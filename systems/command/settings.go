@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/mistakes"
 )
 
@@ -40,18 +41,47 @@ func (s *Spec) trySettingsOnce(text string) error {
 	return nil
 }
 
+// settingGroups bounds how often the templates are executed for the second values of all settings, for their third
+// values, and so on. If a file has more settings than that, several of them change at once.
+const settingGroups = 16
+
 // trySettings executes the templates with each further value of each setting, because a value can select another
 // branch of a template.
 func (s *Spec) trySettings() error {
-	for _, name := range slices.Sorted(maps.Keys(s.Vary)) {
-		for _, value := range s.Vary[name][1:] {
-			other := *s
-			if err := other.Set([]string{name + "=" + value}); err != nil {
-				return fmt.Errorf("with %s=%s: %w", name, value, err)
+	var trials [][]string
+	for i, name := range slices.Sorted(maps.Keys(s.Vary)) {
+		for position, value := range s.Vary[name][1:] {
+			at := position*settingGroups + i%settingGroups
+			for len(trials) <= at {
+				trials = append(trials, nil)
 			}
+			trials[at] = append(trials[at], name+"="+value)
+		}
+	}
+	for _, choices := range trials {
+		if err := s.tryChoices(choices); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// tryChoices executes the templates with some choices at once. If that fails, it returns the error of the first choice
+// that fails by itself. An error that needs several choices is reported for the run that makes them.
+func (s *Spec) tryChoices(choices []string) error {
+	other := *s
+	err := other.Set(choices)
+	if err == nil {
+		return nil
+	}
+	if len(choices) == 1 {
+		return fmt.Errorf("with %s: %w", choices[0], err)
+	}
+	half := len(choices) / 2
+	if err := s.tryChoices(choices[:half]); err != nil {
+		return err
+	}
+	return s.tryChoices(choices[half:])
 }
 
 // Set chooses values for the settings in Vary. Each choice is NAME=VALUE, whose value need not be in the list.
@@ -73,13 +103,13 @@ func (s *Spec) Set(choices []string) error {
 // settings are the chosen values, by name.
 type settings map[string]string
 
-// Setting returns the value of a setting in this run.
+// Setting returns the value of a setting in this run. It expands a secret, because a template may compare the value.
 func (s settings) Setting(name string) (string, error) {
 	value, known := s[name]
 	if !known {
 		return "", &unknownSetting{name, slices.Sorted(maps.Keys(s))}
 	}
-	return value, nil
+	return secrets.Expand(value), nil
 }
 
 // unknownSetting is the error for a name that the key vary does not have.

@@ -5,6 +5,7 @@ package command
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -172,8 +173,8 @@ type Spec struct {
 
 	origin *Origin    // of the copies of this file; nil if it was not read from one
 	root   *yaml.Node // has the lines of the keys
-	// ignoredKnown describes the entries that were removed from Known, because they have an empty condition.
-	ignoredKnown []string
+	// emptyCondition is the error of the first entry that was removed from Known, because it has an empty condition.
+	emptyCondition error
 
 	leaderLine, roleLine, voteLine, applyLine *regexp.Regexp
 
@@ -409,11 +410,14 @@ func Load(path string) (*Spec, error) {
 // names another one.
 func Parse(path string, data []byte, directory string) (*Spec, error) {
 	s := new(Spec)
-	if err := yamlfile.Decode(data, &document{s}); err != nil {
+	err := yamlfile.DecodeSaved(data, &document{s})
+	if errors.Is(err, yamlfile.ErrEmpty) {
+		return nil, fmt.Errorf("%s: %w: remove it, and let checker init create a system file", path, err)
+	}
+	if err != nil {
 		explained := cmp.Or(mistakes.UnquotedTemplate(data), mistakes.InYAML(err, reflect.TypeFor[Spec]()))
 		return nil, fmt.Errorf("%s: %w", path, explained)
 	}
-	var err error
 	for _, compile := range []func() error{
 		s.compile, s.checkTimeouts, s.compileAfterRestart, s.compileFaults, s.compileChecks, s.compileSequences,
 		s.Client.compileHeaders, s.compileGRPC, s.checkKeptNames, s.tryFirstNodes,

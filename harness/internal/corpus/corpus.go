@@ -16,6 +16,9 @@ func Load[T any](what, dir, extension string, names []string, read func(path str
 	if len(paths) == 0 {
 		return nil, harness.InvalidValue(what, dir, "a directory with *"+extension+" files")
 	}
+	if misnamed, _ := filepath.Glob(filepath.Join(dir, "*.yml")); extension == ".yaml" && len(misnamed) > 0 {
+		return nil, &harness.UsageError{Reason: misnamed[0] + " would be skipped: give it the extension .yaml"}
+	}
 	var cases []T
 	known := make([]string, len(paths))
 	for i, path := range paths {

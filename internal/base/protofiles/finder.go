@@ -2,7 +2,6 @@ package protofiles
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -111,12 +110,8 @@ func modulesOf(path string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	root := yamlfile.Root{Node: new(yaml.Node)}
-	if err := yamlfile.DecodeFirst(path, text, &root); err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	// A node is decoded without a check of its keys, of which buf has many more.
-	if err := root.Decode(&workspace); err != nil {
+	// The file is buf's, so its other keys and documents are no mistake.
+	if err := yaml.Unmarshal(text, &workspace); err != nil {
 		return nil, err
 	}
 	for _, module := range workspace.Modules {

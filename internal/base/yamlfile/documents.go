@@ -5,70 +5,125 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
-
-	"github.com/capsize-raft/capsize/internal/base/announce"
 )
 
-// Decode decodes the only document of a text after [Expand]. A key that the target does not have is an error, and so is
-// a second document, which would otherwise be lost. If the text has no document, the error is [io.EOF].
+// ErrEmpty is the error of a text that has nothing but blanks, comments and empty documents.
+var ErrEmpty = errors.New("the file is empty, or has only comments")
+
+// Decode decodes the only document of a text after [Expand]. Whatever would be skipped is an error: a key that the target
+// does not have, a second document, and what [CheckItems] finds. A text without content gives [ErrEmpty], because it is
+// usually the output of a program that has failed.
 func Decode(text []byte, target any) error {
-	second, err := decode(text, target)
-	if err == nil && second != "" {
-		return fmt.Errorf("%s, which would be ignored: %s", second, joinAdvice)
-	}
-	return err
+	return decode(text, &document{target: target, checksItems: true})
 }
 
-// DecodeFirst is like [Decode], but only warns of a second document. It is for the kinds of file in which a release has
-// accepted one. name says in the warning which file is meant.
-func DecodeFirst(name string, text []byte, target any) error {
-	second, err := decode(text, target)
-	if err == nil && second != "" {
-		announce.Warning("%s: %s, which is ignored: %s", name, second, joinAdvice)
-	}
-	return err
-}
+// DecodeSaved is like [Decode] without [CheckItems]. It is for the kinds of file that a run saves, which must open even
+// if no new run may use them.
+func DecodeSaved(text []byte, target any) error { return decode(text, &document{target: target}) }
 
-const joinAdvice = "move its content into the first document, and remove the --- between them"
-
-// decode decodes the first document. second says where a further one begins, and is empty if there is none. Empty
-// documents do not count, because editors and templates leave a --- at the end of a file.
-func decode(text []byte, target any) (second string, err error) {
+func decode(text []byte, first *document) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
-	if err := decoder.Decode(&document{target}); err != nil {
-		return "", err
+	err := decoder.Decode(first)
+	if err == nil {
+		err = checkEnd(decoder)
 	}
+	if errors.Is(err, io.EOF) || err == nil && !first.hasContent {
+		return ErrEmpty
+	}
+	return err
+}
+
+// checkEnd returns an error if a further document follows. Empty documents do not count, because editors and templates
+// leave a --- at the end of a file.
+func checkEnd(decoder *yaml.Decoder) error {
+	const advice = "which would be ignored: move its content into the first document, and remove the --- between them"
 	for {
 		var next yaml.Node
 		err := decoder.Decode(&next)
 		switch {
 		case errors.Is(err, io.EOF):
-			return "", nil
+			return nil
 		case err != nil:
-			return fmt.Sprintf("the file has a second document with a mistake (%v)", err), nil
+			return fmt.Errorf("the file has a second document with a mistake (%w), %s", err, advice)
 		case !isEmpty(next.Content[0]):
-			return fmt.Sprintf("line %d begins a second document", next.Content[0].Line), nil
+			return fmt.Errorf("line %d begins a second document, %s", next.Content[0].Line, advice)
 		}
 	}
 }
 
 func isEmpty(node *yaml.Node) bool {
-	return node.ShortTag() == "!!null" || node.Kind == yaml.MappingNode && len(node.Content) == 0
+	return IsNull(node) || node.Kind == yaml.MappingNode && len(node.Content) == 0
 }
 
-type document struct{ target any }
+// IsNull reports whether a file has left out a value, or has written it as ~ or null.
+func IsNull(node *yaml.Node) bool { return node.Kind == yaml.ScalarNode && node.ShortTag() == "!!null" }
+
+// conditions are the keys that narrow an item of a list, such as a rule for an answer, a known finding or a step.
+var conditions = []string{"if", "match", "status", "when", "until", "log", "rule", "fault", "cause"}
+
+// CheckItems returns an error for the first item of a list below a node that is empty, or that has a condition without
+// a value. The decoder would leave out the item, or let it apply without its condition.
+func CheckItems(node *yaml.Node) error {
+	for _, child := range node.Content {
+		if node.Kind == yaml.SequenceNode {
+			if err := checkItem(child); err != nil {
+				return err
+			}
+		}
+		if err := CheckItems(child); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkItem(item *yaml.Node) error {
+	if IsNull(item) {
+		return fmt.Errorf("line %d: an item of the list is empty: remove it, or put it in quotes if it is null or has a #",
+			item.Line)
+	}
+	for pairs := item.Content; item.Kind == yaml.MappingNode && len(pairs) >= 2; pairs = pairs[2:] {
+		if slices.Contains(conditions, pairs[0].Value) && IsNull(pairs[1]) {
+			return EmptyValue(pairs[0].Line, pairs[0].Value)
+		}
+	}
+	return nil
+}
+
+// ErrEmptyValue is within the error of [EmptyValue].
+var ErrEmptyValue = errors.New("remove that key, or give it a value, in quotes if it has a #")
+
+// EmptyValue returns the error of a key without a value, as in "log: #124 from the cache", which YAML reads as a comment.
+func EmptyValue(line int, key string) error {
+	return fmt.Errorf("line %d: %s is empty: %w", line, key, ErrEmptyValue)
+}
+
+// document decodes the first document of a text.
+type document struct {
+	target      any
+	checksItems bool
+	// hasContent stays false if the document is null, because the decoder does not pass that on.
+	hasContent bool
+}
 
 // UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
-func (d document) UnmarshalYAML(decode func(any) error) error {
+func (d *document) UnmarshalYAML(decode func(any) error) error {
 	var root Root
 	if err := decode(&root); err != nil {
 		return err
 	}
+	d.hasContent = true
 	if err := Expand(root.Node); err != nil {
 		return err
+	}
+	if d.checksItems {
+		if err := CheckItems(root.Node); err != nil {
+			return err
+		}
 	}
 	return decode(d.target)
 }

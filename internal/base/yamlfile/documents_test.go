@@ -1,40 +1,68 @@
 package yamlfile
 
 import (
-	"os"
+	"errors"
 	"strings"
 	"testing"
-
-	"github.com/capsize-raft/capsize/internal/base/announce"
 )
 
-func TestASecondDocumentIsMentionedUnlessItIsEmpty(t *testing.T) {
-	t.Cleanup(func() { announce.WarnTo(os.Stderr) })
+// hasText reports whether an error contains a text, or whether there is none if the text is empty.
+func hasText(err error, text string) bool {
+	if err == nil {
+		return text == ""
+	}
+	return text != "" && strings.Contains(err.Error(), text)
+}
+
+func TestASecondDocumentIsRefusedUnlessItIsEmpty(t *testing.T) {
 	for text, want := range map[string]string{
 		"a: 1":                      "",
 		"---\na: 1\n---\n# nothing": "",
 		"a: 1\n...\n":               "",
 		"a: 1\nb: |\n  ---\n  text": "",
 		"a: 1\n---\na: 2":           "line 3 begins a second document",
+		"---\n---\na: 2":            "line 3 begins a second document",
 		"a: 1\r\n---\r\n- 2\r\n":    "line 3 begins a second document",
 		"a: 1\n---\n---\na: 2":      "line 4 begins a second document",
 		"a: 1\n...\n--- text":       "line 3 begins a second document",
 		"a: 1\n---\na: [unfinished": "a second document with a mistake",
 	} {
-		var values map[string]any
-		if err := Decode([]byte(text), &values); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("Decode of %q: %v", text, err)
-		}
-		var warnings strings.Builder
-		announce.WarnTo(&warnings)
-		for range 2 {
-			if err := DecodeFirst("mine.yaml", []byte(text), &values); err != nil || values["a"] != 1 {
-				t.Errorf("DecodeFirst of %q: %v, %v", text, values, err)
+		for _, decode := range []func([]byte, any) error{Decode, DecodeSaved} {
+			if err := decode([]byte(text), new(map[string]any)); !hasText(err, want) {
+				t.Errorf("%q: %v, want %q", text, err, want)
 			}
 		}
-		got := warnings.String()
-		if !strings.Contains(got, want) || strings.Count(got, "warning: mine.yaml: ") != min(len(want), 1) {
-			t.Errorf("%q has the warnings %q", text, got)
+	}
+}
+
+func TestATextWithoutContentIsEmpty(t *testing.T) {
+	for text, want := range map[string]bool{
+		"": true, " \r\n\n": true, "# a comment\n": true, "\ufeff": true, "\xff\xfe": true, "\xff\xfe#\x00": true,
+		"---\n": true, "---\n# a comment\n---\n...\n": true, "null\n": true, "~": true,
+		"{}": false, "\ufeffa: 1": false,
+	} {
+		if err := Decode([]byte(text), new(map[string]any)); errors.Is(err, ErrEmpty) != want || !want && err != nil {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestAnEmptyItemOrConditionIsRefusedUnlessARunHasSavedIt(t *testing.T) {
+	for text, want := range map[string]string{
+		"a:\n- one\n- #two":                   "line 3: an item of the list is empty",
+		"a: {b: [[one, null]]}":               "line 1: an item of the list is empty",
+		"a:\n- means: ok\n  match: #4 failed": "line 3: match is empty",
+		"a:\n- {when: ~}":                     "line 2: when is empty",
+		"a: ['', 'null', {match: '#4'}]":      "",
+		"a: [{note: }]":                       "",
+		"status:\na:":                         "",
+		"x-unused: [~]":                       "",
+	} {
+		if err := Decode([]byte(text), new(map[string]any)); !hasText(err, want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+		if err := DecodeSaved([]byte(text), new(map[string]any)); err != nil {
+			t.Errorf("the saved %q: %v", text, err)
 		}
 	}
 }

@@ -12,9 +12,10 @@ const (
 const (
 	PartAnswers = "answers" // The rules for the answers to clients are wrong.
 	PartRoles   = "roles"   // The condition that recognizes a leader is wrong.
+	PartIndexes = "indexes" // An index in a status is no number, so it counts as missing.
 )
 
-// Misreading is a mistake that is confined to [PartAnswers] or [PartRoles].
+// Misreading is a mistake that is confined to [PartAnswers], [PartRoles] or [PartIndexes].
 type Misreading struct {
 	Part string
 	Err  error

@@ -1,7 +1,7 @@
 package known
 
 import (
-	"fmt"
+	"slices"
 
 	"go.yaml.in/yaml/v4"
 
@@ -11,36 +11,36 @@ import (
 // conditionKeys are the keys that narrow an entry.
 var conditionKeys = []string{"match", "log", "rule", "fault", "cause"}
 
-// WithoutEmptyConditions removes the entries that have a condition without a value, as in "log: #124 from the cache",
-// which YAML reads as a comment. The author has meant such an entry to be narrow, but it would match every finding of
-// its kind. written is the list from which l was decoded. Each warning describes one removed entry.
-func (l List) WithoutEmptyConditions(written *yaml.Node) (kept List, warnings []string) {
-	next := 0
-	for _, node := range written.Content {
-		if node.ShortTag() == "!!null" {
-			// The decoder leaves such an item out.
-			continue
+// WithoutEmptyConditions removes the entries that have a condition without a value, and returns the error of
+// [CheckConditions]. A new run must refuse such a list, whereas a stored run is judged with the remaining entries.
+// written is the list from which l was decoded.
+func (l List) WithoutEmptyConditions(written *yaml.Node) (kept List, err error) {
+	// The decoder leaves out an empty item.
+	for i, node := range slices.DeleteFunc(slices.Clone(written.Content), yamlfile.IsNull) {
+		if checkEntry(node) == nil {
+			kept = append(kept, l[i])
 		}
-		entry := l[next]
-		next++
-		key := emptyCondition(node)
-		if key == "" {
-			kept = append(kept, entry)
-			continue
-		}
-		warnings = append(warnings, fmt.Sprintf("the known finding of the kind %s matches nothing, because its %s is "+
-			"empty: remove that key, or give it a value, in quotes if it has a #", entry.Kind, key))
 	}
-	return kept, warnings
+	return kept, CheckConditions(written)
 }
 
-// emptyCondition returns the first key of an entry that is a condition without a value, or "".
-func emptyCondition(entry *yaml.Node) string {
-	for _, key := range conditionKeys {
-		value := yamlfile.ValueOf(entry, key)
-		if value.Kind == yaml.ScalarNode && (value.Value == "" || value.ShortTag() == "!!null") {
-			return key
+// CheckConditions returns a [yamlfile.EmptyValue] for the first condition without a value in a list of entries. The
+// author has meant such an entry to be narrow, but it would match every finding of its kind.
+func CheckConditions(written *yaml.Node) error {
+	for _, node := range written.Content {
+		if err := checkEntry(node); err != nil {
+			return err
 		}
 	}
-	return ""
+	return nil
+}
+
+func checkEntry(entry *yaml.Node) error {
+	for _, key := range conditionKeys {
+		value := yamlfile.ValueOf(entry, key)
+		if value.Kind == yaml.ScalarNode && value.Value == "" || yamlfile.IsNull(value) {
+			return yamlfile.EmptyValue(value.Line, key)
+		}
+	}
+	return nil
 }

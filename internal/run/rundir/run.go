@@ -48,7 +48,9 @@ func Load(dir Directory) (r *Run, err error) {
 	if r.History, err = readHistory(dir, &r.Facts); err != nil {
 		return nil, err
 	}
-	if r.Schedule, err = schedule.Load(dir.Schedule()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	// A run that was killed may have no schedule, and a power failure may have emptied it.
+	r.Schedule, err = schedule.Load(dir.Schedule())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, yamlfile.ErrEmpty) {
 		return nil, err
 	}
 	r.Keys = loadKeys(dir)

@@ -122,6 +122,8 @@ func (t *trial) canMislead(m mistake, checker string) bool {
 	switch {
 	case isNamed(&checkers.Logs{}): // No setup causes a data race.
 		return false
+	case m.part == doubts.PartIndexes: // The checkers know that a status may lack its indexes.
+		return false
 	case m.part == doubts.PartRoles && slices.ContainsFunc(t.options.Workload, isNamed):
 		return false
 	}
