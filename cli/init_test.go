@@ -172,7 +172,7 @@ func TestInitDoesNotTakeABuiltInSystemForANewFile(t *testing.T) {
 	if !errors.As(err, new(*harness.UsageError)) || !strings.Contains(err.Error(), "--system-version") {
 		t.Errorf("the error is %v, want a usage error that names --system-version", err)
 	}
-	for _, path := range []string{"dragonboat", ".github"} {
+	for _, path := range []string{"dragonboat", "../.github"} {
 		if _, err := os.Stat(path); err == nil {
 			t.Errorf("the refused command has created %s", path)
 		}
@@ -181,7 +181,7 @@ func TestInitDoesNotTakeABuiltInSystemForANewFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantInFile(t, "rowboat", "start:")
-	wantInFile(t, ".github/workflows/capsize.yml", `system: "./rowboat"`)
+	wantInFile(t, "../.github/workflows/capsize.yml", "store/rowboat")
 }
 
 func TestInitDraftsFromTheComposeFileThatItIsGiven(t *testing.T) {

@@ -47,7 +47,7 @@ func TestNamedFaultsAreStaggeredUnlessTheyBelongToAStoredTest(t *testing.T) {
 		{stored, "--seed=7", false},
 		{stored + "stagger: true\n", "", true},
 	} {
-		if err := os.WriteFile("capsize.yaml", []byte(test.file), 0o600); err != nil {
+		if err := os.WriteFile("capsize.yaml", []byte("nodes: 3\n"+test.file), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.Contains(printed(t, "config "+test.flags), "\nstagger: true\n"); got != test.want {

@@ -11,8 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// recheck judges a recorded run with the limits of a plan, and writes its verdict and its reports. A check that does not
-// finish may know less than the one that has saved a verdict, so it then leaves the directory as it is.
+// recheck judges a recorded run with the limits of a plan, and writes its verdict and its reports. A check that does
+// not finish may know less than the one that has saved a verdict, so it then leaves the directory as it is.
 func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement, *reports.Run, error) {
 	saved, err := rundir.LoadJudgement(r.Dir)
 	if err != nil {

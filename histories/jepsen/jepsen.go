@@ -236,8 +236,8 @@ func (c *converter) checkNoClient(o *op) error {
 	if isOperation {
 		remedy = "remove its lines" // A mapping would ignore this operation of the other clients too.
 	}
-	return fmt.Errorf("the process %.100q acts like a client, but only a process with a number is judged: give each client "+
-		"a number, or if this is no client, %s", o.processName, remedy)
+	return fmt.Errorf("the process %.100q acts like a client, but only a process with a number is judged: give each "+
+		"client a number, or if this is no client, %s", o.processName, remedy)
 }
 
 func isNemesis(process string) bool { return strings.Contains(strings.ToLower(process), "nemesis") }

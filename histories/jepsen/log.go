@@ -54,8 +54,8 @@ func (l *logReader) next(o *op) error {
 }
 
 // operationIn returns the part of a line from the process of an operation on, or nil. A line that begins like one of
-// history.txt is meant as an operation even if its process or its type is wrong. So is an operation with a named process
-// that Jepsen's logger has written, unless it is the information of a nemesis.
+// history.txt is meant as an operation even if its process or its type is wrong. So is an operation with a named
+// process that Jepsen's logger has written, unless it is the information of a nemesis.
 func operationIn(line []byte) []byte {
 	whole := line
 	for first := len(line) > 0 && line[0] > ' '; ; first = false {

@@ -4,8 +4,8 @@
 // tools compare the times of files, so they take the newer results of the other checkout for current. [Build.Run]
 // therefore records each build. If another checkout has been built since the last build of this one, it lends the files
 // that differ a new time while the command runs, so that the tool compiles them again. Afterwards they have their own
-// times again. If the result is still the other checkout's program, it returns an error, because a verdict would be about
-// the wrong code.
+// times again. If the result is still the other checkout's program, it returns an error, because a verdict would be
+// about the wrong code.
 package installs
 
 import (

@@ -13,9 +13,9 @@ import (
 // ErrEmpty is the error of a text that has nothing but blanks, comments and empty documents.
 var ErrEmpty = errors.New("the file is empty, or has only comments")
 
-// Decode decodes the only document of a text after [Expand]. Whatever would be skipped is an error: a key that the target
-// does not have, a second document, and what [CheckItems] finds. A text without content gives [ErrEmpty], because it is
-// usually the output of a program that has failed.
+// Decode decodes the only document of a text after [Expand]. Whatever would be skipped is an error: a key that the
+// target does not have, a second document, and what [CheckItems] finds. A text without content gives [ErrEmpty],
+// because it is usually the output of a program that has failed.
 func Decode(text []byte, target any) error {
 	return decode(text, &document{target: target, checksItems: true})
 }
@@ -97,7 +97,8 @@ func checkItem(item *yaml.Node) error {
 // ErrEmptyValue is within the error of [EmptyValue].
 var ErrEmptyValue = errors.New("remove that key, or give it a value, in quotes if it has a #")
 
-// EmptyValue returns the error of a key without a value, as in "log: #124 from the cache", which YAML reads as a comment.
+// EmptyValue returns the error of a key without a value, as in "log: #124 from the cache", which YAML reads as a
+// comment.
 func EmptyValue(line int, key string) error {
 	return fmt.Errorf("line %d: %s is empty: %w", line, key, ErrEmptyValue)
 }
