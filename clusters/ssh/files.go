@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -156,7 +157,7 @@ func (h *host) put(ctx context.Context, local, remote string, mode os.FileMode) 
 	if err := h.files.MkdirAll(path.Dir(remote)); err != nil {
 		return err
 	}
-	temporary := remote + ".new"
+	temporary := remote + ".new" + rand.Text() // Another process may copy the same file.
 	out, err := h.files.Create(temporary)
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func TestFilesGoToAHostAndComeBack(t *testing.T) {
 		if info, err := os.Stat(filepath.Join(o.Dir, name)); err != nil || info.Mode() != 0o750 {
 			t.Errorf("%s: mode %v, %v", name, info.Mode(), err)
 		}
-		if exists(filepath.Join(o.Dir, name) + ".new") {
+		if left, _ := filepath.Glob(filepath.Join(o.Dir, "*.new*")); len(left) > 0 {
 			t.Errorf("%s: the unfinished file stays", name)
 		}
 	}
@@ -78,7 +78,7 @@ func TestAPutThatWasGivenUpLeavesTheOldFile(t *testing.T) {
 	if err := h.(*host).put(ended, write(t, "new"), filepath.Join(o.Dir, "f"), 0o600); !errors.Is(err, context.Canceled) {
 		t.Errorf("what goes on when nobody waits for it: %v", err)
 	}
-	if exists(filepath.Join(o.Dir, "f.new")) {
+	if left, _ := filepath.Glob(filepath.Join(o.Dir, "f.new*")); len(left) > 0 {
 		t.Error("the unfinished file stays")
 	}
 	if data, err := os.ReadFile(filepath.Join(o.Dir, "f")); string(data) != "old" {

@@ -23,10 +23,10 @@ type Arrival struct {
 	By    int64 `json:"by"`
 }
 
-const (
-	arrivalsSuffix = ".times" // follows the name of the log
-	maxArrivals    = 50_000   // later lines have only their own timestamps
-)
+// ArrivalsSuffix follows the name of a log in the name of the file with its arrivals.
+const ArrivalsSuffix = ".times"
+
+const maxArrivals = 50_000 // later lines have only their own timestamps
 
 // Add records that the log has grown to a size between two times.
 func (a *Arrivals) Add(size int64, after, by time.Time) {
@@ -50,12 +50,12 @@ func (a Arrivals) Save(log string) error {
 		return err
 	}
 	text, _ := json.Marshal(a) // it has only numbers
-	return os.WriteFile(log+arrivalsSuffix, text, 0o644)
+	return os.WriteFile(log+ArrivalsSuffix, text, 0o644)
 }
 
 // LoadArrivals returns those of a log. No verdict depends on them, so a missing or damaged file has none.
 func LoadArrivals(log string) (a Arrivals) {
-	text, err := os.ReadFile(log + arrivalsSuffix)
+	text, err := os.ReadFile(log + ArrivalsSuffix)
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return nil
 	}

@@ -4,6 +4,7 @@
 package rundir
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
@@ -67,6 +69,12 @@ const (
 	AssertionsFile = "assertions.jsonl" // written by an SDK of Antithesis
 	FsyncsFile     = "fsyncs.txt"       // written by the disk layer
 )
+
+// MayHaveSecrets reports whether a file of a node is one in which secrets are hidden. The others are Capsize's own
+// records of offsets and times, which a secret that consists of digits would damage.
+func MayHaveSecrets(path string) bool {
+	return filepath.Base(path) != FsyncsFile && !strings.HasSuffix(path, logtime.ArrivalsSuffix)
+}
 
 // Create creates the directory of a run, and points the link runs/latest to it.
 func Create(runs, name string, now time.Time) (Directory, error) {
@@ -146,14 +154,16 @@ func LinkLatest(runs, dir string) {
 	_ = os.Symlink(rel, link)
 }
 
-// WriteFile replaces a file atomically, so that a full disk never leaves a part of it.
+// WriteFile replaces a file atomically, so that a full disk never leaves a part of it. Several processes may write the
+// same file at once. Unlike files.Replace, it respects the user's umask.
 func WriteFile(path string, data []byte) error {
-	tmp := path + ".new"
-	if err := os.WriteFile(tmp, data, 0o644); err != nil {
-		_ = os.Remove(tmp)
-		return fmt.Errorf("write %s: %w", path, err)
+	temporary := path + ".new" + rand.Text()
+	err := os.WriteFile(temporary, data, 0o644)
+	if err == nil {
+		err = os.Rename(temporary, path)
 	}
-	if err := os.Rename(tmp, path); err != nil {
+	if err != nil {
+		_ = os.Remove(temporary)
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return nil

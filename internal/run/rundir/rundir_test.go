@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -21,5 +22,27 @@ func TestGitIgnoresOnlyADirectoryOfRunsThatCapsizeHasMade(t *testing.T) {
 		if ignored := strings.HasSuffix(string(rules), "\n*\n"); ignored != want {
 			t.Errorf("%s has the rules %q", dir, rules)
 		}
+	}
+}
+
+func TestSeveralWritersOfOneFileLeaveOneOfTheirTexts(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "verdict.json")
+	var writers sync.WaitGroup
+	for _, letter := range "abcd" {
+		writers.Go(func() {
+			for range 100 {
+				err := WriteFile(path, []byte(strings.Repeat(string(letter), 4096)))
+				text, _ := os.ReadFile(path)
+				if err != nil || len(text) != 4096 || strings.Trim(string(text), string(text[:1])) != "" {
+					t.Errorf("the file has %d bytes, or a mixture: %v", len(text), err)
+					return
+				}
+			}
+		})
+	}
+	writers.Wait()
+	if entries, _ := os.ReadDir(dir); len(entries) != 1 {
+		t.Errorf("the directory has %v", entries)
 	}
 }
