@@ -64,12 +64,14 @@ func TestOnGitLabTheRecordReachesAnotherRunnerAndAMergeRequest(t *testing.T) {
 		t.Fatal(err)
 	}
 	var stored sync.Map
-	var refusesReads atomic.Bool
+	var refusesReads, refusesDuplicates atomic.Bool
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		file, isPackage := strings.CutPrefix(r.URL.Path, "/projects/7/packages/generic/capsize-nights/1.0.0/")
 		content, exists := stored.Load(file)
 		switch {
 		case r.Header.Get("Job-Token") != "token" || !isPackage || strings.Contains(file, "/"):
+			w.WriteHeader(http.StatusBadRequest)
+		case r.Method == http.MethodPut && exists && refusesDuplicates.Load():
 			w.WriteHeader(http.StatusBadRequest)
 		case r.Method == http.MethodPut:
 			body, _ := io.ReadAll(r.Body)
@@ -109,5 +111,13 @@ func TestOnGitLabTheRecordReachesAnotherRunnerAndAMergeRequest(t *testing.T) {
 	got = append(got, job("6", scheduled...))
 	if want := []string{"1", "1, 2", "1, 2, 3", "4", "5", "1, 2, 6"}; !slices.Equal(got, want) {
 		t.Errorf("the jobs had the nights %q, want %q", got, want)
+	}
+	want := "1, 2, 6"
+	for _, night := range strings.Fields("a b c d e f g") {
+		refusesDuplicates.Store(night != "e") // The group may change its mind.
+		want += ", " + night
+		if got := job(night, scheduled...); got != want {
+			t.Fatalf("without duplicates, a job had the nights %q, want %q", got, want)
+		}
 	}
 }
