@@ -20,7 +20,7 @@ inputs:
     description: Further flags of the command, separated by white space. Quotes have no meaning
     default: ""
   sudo:
-    description: Whether to test as root, which disk faults and power failures need, and on Ubuntu network namespaces too
+    description: Whether to test as root, which disk faults and power failures need. On Ubuntu, network namespaces need it too, and so does simulate for a system file without the key package, because the supervisor uses namespaces
     default: "false"
   artifact:
     description: Name of the artifact with the reports, which must be unique in the workflow
@@ -107,8 +107,17 @@ runs:
       written+=(capsize-runs "${XDG_CACHE_HOME:-$HOME/.cache}/capsize")
       mkdir -p "${written[@]}"
       trap 'sudo chown -R --from=root "$(id -u):$(id -g)" "${written[@]}"' EXIT
+      # sudo replaces PATH and HOME. Because it is a setuid program, the dynamic linker also removes the variables that
+      # say where libraries and temporary files are. None of these is a secret, so they may be in a command line.
+      restored=()
+      for name in $(compgen -e); do
+        case $name in
+          PATH | HOME | TMPDIR | LD_* | GLIBC_TUNABLES | MALLOC_* | GCONV_PATH | GETCONF_DIR | LOCPATH | NLSPATH | TZDIR | \
+            HOSTALIASES | LOCALDOMAIN | NIS_PATH | RES_OPTIONS | RESOLV_HOST_CONF) restored+=("$name=${!name}") ;;
+        esac
+      done
       # The variables are named because sudo-rs ignores -E.
-      sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "PATH=$PATH" "HOME=$HOME" "${checker[@]}"
+      sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "${restored[@]}" "${checker[@]}"
 
   # Also after a failure or a timeout, but never for a pull request, whose code the next night does not test.
   - uses: actions/cache/save@v5

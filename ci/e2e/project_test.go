@@ -17,9 +17,10 @@ import (
 )
 
 // fakeSudo keeps only the variables that are named, like sudo-rs. It skips commands that name none, which install
-// packages or change owners.
+// packages or change owners. Like any setuid program, it never sees LD_LIBRARY_PATH and TMPDIR.
 const fakeSudo = `#!/bin/bash
 [[ $1 == --preserve-env=* ]] || exit 0
+unset LD_LIBRARY_PATH TMPDIR
 IFS=, read -r -a names <<< "${1#*=}"
 for name in "${names[@]}"; do [ ! -v "$name" ] || kept+=("$name=${!name}"); done
 exec env -i PATH=/usr/bin:/bin "${kept[@]}" "${@:2}"
