@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/lockstep/isolate"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
@@ -65,7 +66,8 @@ func Run(ctx context.Context, j job.Job) (job.Result, error) {
 	err = command.Start()
 	_ = theirs.Close() // the supervisor has its own copy
 	if err != nil && ctx.Err() == nil {
-		return job.Result{}, unavailable(fmt.Sprintf("it needs namespaces, which are not allowed here (%v)", err))
+		return job.Result{}, unavailable(withRemedy(fmt.Sprintf("it needs namespaces, which are not allowed here (%v)", err),
+			os.Geteuid()))
 	}
 	if err != nil {
 		return job.Result{}, err
@@ -78,12 +80,22 @@ func Run(ctx context.Context, j job.Job) (job.Result, error) {
 		return result, ctx.Err()
 	case err != nil:
 		return result, fmt.Errorf("the supervisor has ended without a result (%v): %s", exit, &stderr)
+	case result.Unavailable != "" && result.LacksNamespaces: // The supervisor itself is root in its namespace.
+		return result, unavailable(withRemedy(result.Unavailable, os.Geteuid()))
 	case result.Unavailable != "":
 		return result, unavailable(result.Unavailable)
 	case result.Failure != "":
 		return result, errors.New(result.Failure)
 	}
 	return result, nil
+}
+
+// withRemedy adds to a failure of the namespaces what a user can do about it. Root needs no user namespace.
+func withRemedy(reason string, user int) string {
+	if user == 0 {
+		return reason
+	}
+	return reason + ". Run as root, or allow user namespaces: " + platform.UserNamespaces
 }
 
 // progressMark is what the supervisor sends before its result, whenever it has made progress. JSON allows white space.
@@ -139,6 +151,7 @@ func serve(processor string) (status int) {
 	var result job.Result
 	if err := isolate.Prepare(&j); err != nil {
 		result.Unavailable = "it cannot set up its namespaces: " + err.Error()
+		result.LacksNamespaces = true
 	} else {
 		result = supervisor.Run(&j, &isInterrupted)
 	}

@@ -59,4 +59,6 @@ type Result struct {
 	WasInspected bool
 	// Failure says why the supervisor has given up, and Unavailable why it could not begin on this machine.
 	Failure, Unavailable string
+	// LacksNamespaces is true if the supervisor is unavailable because it could not set up its namespaces.
+	LacksNamespaces bool
 }
