@@ -68,12 +68,12 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 }
 
 // searchArguments returns the words that a command line needs to repeat the searches of a night. They appear in all
-// its results, so obvious secrets are masked.
+// its results, so they have references in place of obvious secrets.
 func searchArguments(nightly, plan *cobra.Command) []string {
 	words := lists.Map(changedSearchFlags(nightly, plan), func(flag *pflag.Flag) string {
 		value := flag.Value.String()
 		if list, isList := flag.Value.(pflag.SliceValue); isList {
-			value = strings.Join(mask.Words(list.GetSlice()), ",")
+			value = strings.Join(mask.ReferInWords(list.GetSlice()), ",")
 		}
 		return "--" + flag.Name + "=" + reports.ShellWord(value)
 	})

@@ -16,7 +16,7 @@ func TestTheCommandOfANightHasNoObviousSecrets(t *testing.T) {
 	}
 	// The command has the flags of its own plan.
 	line := rerunNightly(cmd, nightFlags{search: true, plan: cmd})
-	if strings.Contains(line, "hunter") || !strings.Contains(line, "MODE=fast,API_TOKEN=secret(env:TOKEN)") {
+	if strings.Contains(line, "hunter") || !strings.Contains(line, "DB_PASSWORD=secret(env:DB_PASSWORD),MODE=fast,API_TOKEN=secret(env:TOKEN)") {
 		t.Errorf("the command is %s", line)
 	}
 }

@@ -17,11 +17,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // notifyVariable is the alternative to the flag --notify: the URL of a webhook is often a secret.
-const notifyVariable = "CAPSIZE_NOTIFY"
+const notifyVariable = mask.NotifyVariable
 
 func addNotifyFlag(cmd *cobra.Command) {
 	cmd.Flags().String("notify", "",
@@ -42,6 +43,7 @@ func webhook(cmd *cobra.Command) (*url.URL, error) {
 	if err != nil || to.Host == "" || to.Scheme != "https" && to.Scheme != "http" {
 		return nil, harness.InvalidValue("--notify", "…", "an address that begins with https://") // it may be a secret
 	}
+	mask.LearnWebhook(text)
 	return to, nil
 }
 

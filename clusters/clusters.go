@@ -170,6 +170,18 @@ type Process struct {
 	Files []TextFile `json:"files,omitempty"`
 	// Secrets are values that the agent replaces in the output of the process before it writes Log.
 	Secrets []string `json:"secrets,omitempty"`
+	// Readers are the patterns by which Log is judged. The agent replaces a secret only as far as they still read the
+	// same from its line.
+	Readers []LogReader `json:"readers,omitempty"`
+}
+
+// LogReader is a regular expression in Go's syntax on which a verdict depends.
+type LogReader struct {
+	Pattern string `json:"pattern"`
+	// Words make the search faster. If there are any, a line without one of them does not match.
+	Words []string `json:"words,omitempty"`
+	// HasFields is true if the groups of Pattern are read too, as a term or the name of a node is.
+	HasFields bool `json:"hasFields,omitempty"`
 }
 
 // LogRule selects lines of a log by regular expressions in Go's syntax.

@@ -53,6 +53,9 @@ func (r *recorded) addInputs(report *reports.Run) {
 			report.Inputs = append(report.Inputs, reports.Field{Key: name, Value: string(text)})
 		}
 	}
+	for _, name := range variablesOf(r.Dir) {
+		report.Needs = append(report.Needs, "a secret in the environment variable "+name)
+	}
 	if source := r.Facts.WorkingCopy; source != nil {
 		report.Needs = append(report.Needs, "the system's source in the same directory (it was "+source.String()+")")
 	}

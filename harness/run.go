@@ -260,7 +260,7 @@ func (r *run) saveInputs() (err error) {
 	if err := saved.Save(r.Dir.Plan()); err != nil {
 		return err
 	}
-	r.noteClearSecrets()
+	r.announceReferences()
 	for _, note := range r.plan.notesOnCopy() {
 		r.Note("%s", note)
 	}

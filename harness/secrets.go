@@ -2,72 +2,141 @@ package harness
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/systems/command"
 )
 
-// resolveSecrets reads the secrets that the plan and its system file name. Validate does not, because a run can be
-// judged and listed without them.
+// resolveSecrets reads the secrets that the plan and its system file name, and adopts those that they have in clear
+// text. Validate does not, because a run can be judged and listed without them.
 func (p *resolvedPlan) resolveSecrets() error {
 	p.NodeEnv = secrets.Rewrite(p.NodeEnv, secrets.WithAbsolutePaths) // the saved plan is repeated in any directory
 	p.NodeArgs = secrets.Rewrite(p.NodeArgs, secrets.WithAbsolutePaths)
-	p.learnObviousSecrets()
-	if err := secrets.Resolve("", [][]string{p.NodeEnv, p.NodeArgs}); err != nil {
-		return &UsageError{Reason: err.Error()}
+	p.Settings = secrets.Rewrite(p.Settings, secrets.WithAbsolutePaths)
+	var missing []string
+	if err := secrets.Resolve("", p.Plan); err != nil {
+		missing = append(missing, err.Error())
 	}
 	spec := p.system.file
 	if err := secrets.Resolve(spec.Directory, spec); err != nil {
-		return &UsageError{Reason: p.SystemFile + ": " + err.Error()}
+		missing = append(missing, p.SystemFile+": "+err.Error())
+	}
+	if len(missing) > 0 {
+		return &UsageError{Reason: strings.Join(missing, "; ")}
+	}
+	if err := p.ReferToSecrets(); err != nil {
+		return err
+	}
+	if p.hasSystemFile() {
+		secrets.Preserve(secrets.ReaderOf(spec.Expected))
+	} else if secrets.InUse() {
+		if isDocumented := p.documentedErrors(); isDocumented != nil {
+			secrets.PreserveResult(p.System, isDocumented)
+		}
 	}
 	return nil
 }
 
-// learnObviousSecrets keeps the secrets that the plan and its system file have in clear text out of all results.
-func (p *Plan) learnObviousSecrets() {
-	flags, _ := yaml.Marshal([][]string{p.NodeEnv, p.NodeArgs, p.Settings}) // only strings
-	mask.Learn(string(flags))
-	if text, err := yamlfile.Read(p.SystemFile); err == nil { // not every plan has one
-		mask.Learn(string(text))
-	}
-}
-
-// noteClearSecrets warns of obvious secrets in the saved plan and system file.
-func (r *run) noteClearSecrets() {
-	for _, path := range []string{r.Dir.Plan(), r.Dir.System()} {
-		text, _ := yamlfile.Read(path) // not every run has a system file
-		if _, names := new(mask.Mask).YAML(string(text)); len(names) > 0 {
-			r.Note("%s in the run directory has secrets in clear text (%s). Reports mask them, but the saved files do not. "+
-				"Write secret(env:NAME) or secret(file:PATH) in their place, and they are never saved",
-				filepath.Base(path), strings.Join(names, ", "))
+// ReferToSecrets replaces the obvious secrets that the plan has in clear text by references such as
+// secret(env:DB_PASSWORD), as a run does before it saves its plan. From then on this process and its children know the
+// values of these references, and of those that a run saves in its copy of the system file.
+func (p *Plan) ReferToSecrets() error {
+	mask.LearnEnvironment()
+	if p.hasSystemFile() {
+		if err := adoptSecretsOf(p.fileDefaults()); err != nil {
+			return fmt.Errorf("%s: %w", p.SystemFile, err)
 		}
 	}
+	text, err := yaml.Marshal(p)
+	if err != nil {
+		return fmt.Errorf("encode the plan: %w", err)
+	}
+	referring, err := mask.Refer(text)
+	if err != nil || bytes.Equal(referring, text) {
+		return err
+	}
+	return yaml.Unmarshal(referring, p)
 }
 
-// hideSecretsOfNodes removes the named secrets from the files that the nodes wrote: those that were collected, and
-// those that remain with --keep-data.
-func (r *run) hideSecretsOfNodes() error {
-	if !secrets.InUse() {
+// lastAdopted is the system file that was searched last. A search has the same one for each of its tests.
+var lastAdopted atomic.Pointer[command.Spec]
+
+func adoptSecretsOf(spec *command.Spec) error {
+	if lastAdopted.Load() == spec {
 		return nil
 	}
+	text, err := yaml.Marshal(spec)
+	if err != nil {
+		return err
+	}
+	if _, err := mask.Refer(text); err != nil {
+		return err
+	}
+	lastAdopted.Store(spec)
+	return nil
+}
+
+// variablesOf returns the environment variables from which a saved run reads its secrets.
+func variablesOf(dir Directory) []string {
+	plan, _ := yamlfile.Read(dir.Plan())
+	system, _ := yamlfile.Read(dir.System()) // Not every run has a system file.
+	return secrets.VariablesIn([]string{string(plan), string(system)})
+}
+
+// announceReferences names the variables that a repetition of the run needs, and that are not set yet.
+func (r *run) announceReferences() {
+	if !secrets.InUse() {
+		return
+	}
+	isUnset := func(name string) bool { return os.Getenv(name) == "" }
+	if names := lists.Filter(variablesOf(r.Dir), isUnset); len(names) > 0 {
+		r.progress.Say("secrets are not saved: set %s to repeat this run", lists.And(names))
+	}
+}
+
+const referenceTrace = "trace.jsonl.zst"
+
+// hideSecretsOfNodes removes the secrets from the files that the nodes wrote: those that were collected, and those that
+// remain with --keep-data.
+func (r *run) hideSecretsOfNodes() error {
+	if !secrets.HidesAny() {
+		return nil
+	}
+	// The reference node's traces are large, and have no secret. If the node was killed, the tail of its trace also has an
+	// offset into the compressed part, which must not change.
+	hasTail := func(node string) bool {
+		return files.Exists(filepath.Join(r.Dir.Node(node), referenceTrace+tracefile.TailName))
+	}
+	keepsTraces := !secrets.InUse() || slices.ContainsFunc(r.Facts().Nodes, hasTail)
 	var problems []error
 	for _, dir := range []string{r.Dir.Node(""), r.Dir.Cluster()} {
 		_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			if keepsTraces && strings.HasPrefix(filepath.Base(path), referenceTrace) {
+				return nil
+			}
 			var info fs.FileInfo
 			if err == nil {
 				info, err = entry.Info()
 			}
-			if err == nil && info.Mode().IsRegular() && survivesChange(path, info.Mode()) {
+			if err == nil && info.Mode().IsRegular() && rundir.MayHaveSecrets(path) && !isCompiled(path, info.Mode()) {
 				err = secrets.HideInFile(path)
 			}
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -79,19 +148,18 @@ func (r *run) hideSecretsOfNodes() error {
 	return errors.Join(problems...)
 }
 
-// survivesChange reports whether a file is neither a compiled program nor compressed. The mode and the name do not
-// suffice for that, because a rendered configuration is executable by default.
-func survivesChange(path string, mode fs.FileMode) bool {
-	end := filepath.Ext(path)
-	if mode&0o111 == 0 && end != ".zst" && end != ".gz" {
-		return true
+// isCompiled reports whether a file is a compiled program, which would not survive a change. The mode does not suffice
+// for that, because a rendered configuration is executable by default.
+func isCompiled(path string, mode fs.FileMode) bool {
+	if mode&0o111 == 0 {
+		return false
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return true // the change reports it
+		return false // the change reports it
 	}
 	defer func() { _ = file.Close() }() // only read
-	const headerLength = 16             // within which each of these formats has a byte that no text has
+	const headerLength = 16             // within which each format of programs has a byte that no text has
 	text := bufio.NewReader(file)
 	for range headerLength {
 		c, _, err := text.ReadRune()
@@ -99,13 +167,13 @@ func survivesChange(path string, mode fs.FileMode) bool {
 			break
 		}
 		if c == 0 || c == utf8.RuneError {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // masked returns a judgement without the secrets of its run, for verdict.json and all that is made of it.
 func masked(dir Directory, j *Judgement) *Judgement {
-	return secrets.Rewrite(j, mask.Of(dir.Plan(), dir.System()).Text)
+	return secrets.RewriteTexts(j, mask.Of(dir.Plan(), dir.System()).Text)
 }

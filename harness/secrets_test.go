@@ -35,7 +35,9 @@ func TestExecutableTextLosesItsSecretsButAProgramStaysWhole(t *testing.T) {
 
 func TestAnObviousSecretInASettingIsMaskedWhereverItAppears(t *testing.T) {
 	plan := Plan{Settings: []string{"password=value-of-a-secret-setting", "mode=value-of-an-ordinary-setting"}}
-	plan.learnObviousSecrets()
+	if err := plan.ReferToSecrets(); err != nil || plan.Settings[0] != "password=secret(env:PASSWORD)" {
+		t.Errorf("the settings are %q: %v", plan.Settings, err)
+	}
 	masked := mask.Text("the node printed value-of-a-secret-setting and value-of-an-ordinary-setting")
 	if strings.Contains(masked, "secret-setting") || !strings.Contains(masked, "ordinary-setting") {
 		t.Errorf("want only the password masked: %s", masked)

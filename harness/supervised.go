@@ -365,10 +365,10 @@ func supervisedEnvironment() (environment []string) {
 		"OPENSSL_ia32cap":         "~0x4000000000000010:~0x40000", // no rdrand, rdtsc or rdseed
 	}
 	for _, name := range slices.Concat(inheritedVariables, secrets.Variables()) {
-		if value := os.Getenv(name); value != "" {
+		if value := secrets.Getenv(name); value != "" {
 			variables[name] = value
 		} else { // the number of variables would change the random numbers of Go's runtime
-			variables["_CAPSIZE_NO_"+name] = ""
+			variables["_UNSET_"+name] = ""
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(variables)) {

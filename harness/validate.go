@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/load"
@@ -308,7 +309,7 @@ func compilePattern(key, text string) (*regexp.Regexp, error) {
 	if text == "" {
 		return nil, nil
 	}
-	pattern, err := regexp.Compile(text)
+	pattern, err := regexp.Compile(secrets.HiddenPattern(text))
 	if err != nil {
 		return nil, InvalidValue(key, text, fmt.Sprintf("a regular expression (%v)", err))
 	}

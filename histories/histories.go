@@ -114,8 +114,8 @@ const (
 	GroupEmptied    = "group-emptied"    // Group has none of the values from before its deletion
 	RecreatedKept   = "recreated-kept"   // Group has the values that it has accepted since it was created again
 	RecreatedServes = "recreated-serves" // Group then answers the reads of these values
-	PreloadKept     = "preload-kept"     // Node returns a sample of the values that were loaded before the test
-	PreloadServes   = "preload-serves"   // Node answers the reads of that sample
+	PreloadKept     = "preload-kept"     // Node returns the values that were loaded before the test
+	PreloadServes   = "preload-serves"   // Node answers the reads of these values
 
 	ClusterFormed = "cluster-formed" // every node serves after the faults of the first start
 	OneCluster    = "one-cluster"    // no node lacks a write that another one has acknowledged; Node names both
@@ -157,15 +157,15 @@ type Event struct {
 	Unmatched uint16
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
 	// "clock", [Exited], [CrashLogged], [LogRead], [Learner], [ClientStart], [Probed] or [Lost]
-	F        string
-	Key      string  // the object; empty if there is only one
+	F        string  `mask:"-"`
+	Key      string  `mask:"-"` // the object; empty if there is only one
 	Value    Value   // argument on Invoke, result on OK; completions of writes repeat the argument
 	Revision int64   // on OK, and if Refused: the revision, index or fencing token in the response; 0: none
-	Node     string  // the node that was asked, on a completion the one that answered, or that was observed
+	Node     string  `mask:"-"` // the node that was asked, on a completion the one that answered, or that was observed
 	Error    string  // the reason for Fail or Info
 	Attempts int     // how often the client sent the request for this operation; 0: once
 	Fault    *Fault  // of the nemesis only
-	Status   *Status // of the observer only
+	Status   *Status `mask:"-"` // of the observer only
 	State    *State  // of the observer only
 	Clock    *Clock  // of the observer only
 	Exit     *Exit   // if F is [Exited]; nil if the process has no status, as in a simulation
@@ -174,7 +174,7 @@ type Event struct {
 	Since time.Duration
 	// Group, of an operation or if F is [Probed], is the name of the Raft group that holds the keys. Empty: the system
 	// has one group, or it is unknown.
-	Group string
+	Group string `mask:"-"`
 	// Earlier, on a completion, has the requests to other nodes before that to Node: see [Event.EarlierAttempts]. It is a
 	// pointer because few events have any, and a history has millions.
 	Earlier *[]Attempt
@@ -201,23 +201,23 @@ const Landed = TookEffect
 type Fault struct {
 	// number of the step in the schedule, from 1; equal in all phases of a fault
 	ID     int           `json:"id"`
-	Name   string        `json:"name"`             // "partition", "pause", "kill" …
-	Phase  Phase         `json:"phase"`            // the phase that begins
-	Took   time.Duration `json:"took,omitempty"`   // TookEffect and Healed: from command to effect on the last node
-	Target string        `json:"target,omitempty"` // as in the schedule: "leader", "minority", "n3" …
-	Nodes  []string      `json:"nodes,omitempty"`  // what the target resolved to
-	Detail string        `json:"detail,omitempty"` // a description: "n1 n4 | n2 n3 n5"
-	Proof  []string      `json:"proof,omitempty"`  // the evidence for the phase, one line each
+	Name   string        `json:"name" mask:"-"`             // "partition", "pause", "kill" …
+	Phase  Phase         `json:"phase"`                     // the phase that begins
+	Took   time.Duration `json:"took,omitempty"`            // TookEffect and Healed: from command to effect on the last node
+	Target string        `json:"target,omitempty" mask:"-"` // as in the schedule: "leader", "minority", "n3" …
+	Nodes  []string      `json:"nodes,omitempty" mask:"-"`  // what the target resolved to
+	Detail string        `json:"detail,omitempty"`          // a description: "n1 n4 | n2 n3 n5"
+	Proof  []string      `json:"proof,omitempty"`           // the evidence for the phase, one line each
 
 	// Cut lists the links over which nothing arrives for as long as the fault is active: "n1>n2" is what n1 sends to n2,
 	// and "client" stands for all clients. Empty for other faults, and for a partition that opens meanwhile.
-	Cut []string `json:"cut,omitempty"`
+	Cut []string `json:"cut,omitempty" mask:"-"`
 
-	Params map[string]string `json:"params,omitempty"` // as in the schedule
-	Leader string            `json:"leader,omitempty"` // the leader at the start of the step, if known
-	Group  string            `json:"group,omitempty"`  // the Raft group of that leader, if there are several
+	Params map[string]string `json:"params,omitempty"`          // as in the schedule
+	Leader string            `json:"leader,omitempty" mask:"-"` // the leader at the start of the step, if known
+	Group  string            `json:"group,omitempty" mask:"-"`  // the Raft group of that leader, if there are several
 	// Side is the side of a partition with that leader: the "majority" or a "minority".
-	Side string `json:"side,omitempty"`
+	Side string `json:"side,omitempty" mask:"-"`
 	// Beyond names the assumption of Raft that the fault breaks: a correct system may fail under it.
 	Beyond string `json:"beyond,omitempty"`
 	// LosesData reports that a damaged file may have cost its node data in spite of checksums. On TookEffect the damage is

@@ -8,6 +8,8 @@ import (
 	"encoding/base64"
 	"io"
 	"io/fs"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,32 +18,39 @@ import (
 	"testing"
 
 	"github.com/klauspost/compress/zstd"
-
-	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
-// indiscreetStore has secrets by reference, and one in clear text. Their values begin with "planted".
+// indiscreetStore has a secret in each place where a system file can have one. Their values begin with "planted".
 const indiscreetStore = `
 name: indiscreet
 package: .
-install: [sh, -c, 'test -e store || go build -o store .']
+install: [sh, -c, 'test -e store || go build -o store .', --token=planted-for-install]
 files: [{from: store}]
 ports: {client: {number: 8000}}
-env: ['FIRST=secret(env:PLANTED)', 'SECOND=secret(file:second)']
-start: [./store, '--listen={{.Listen "client"}}', --password=planted-clear-word]
+vary: {api-key: [planted-default-setting]}
+env:
+  FIRST: secret(env:PLANTED)
+  SECOND: secret(file:second)
+  PEER: https://raft:planted-in%2Fa-url@example.test
+  CHOSEN: '{{.Setting "api-key"}}'
+start: [./store, '--listen={{.Listen "client"}}', '--password=planted-"wörd" 𝄞', planted-"wörd" 𝄞]
+checks: {own: {command: [sh, -c, 'echo "$JOB_TOKEN $CAPSIZE_NOTIFY $1"; exit 1', --secret, planted-for-a-check]}}
 client:
+  headers: {Authorization: Bearer planted-in-a-header}
   get:
     method: GET
-    path: /{{path .Key}}
+    path: /{{path .Key}}?token=planted-in-a-path
     answers: [{status: 200, match: ^$, means: not-found}, {status: 200, means: ok, value: body}]
   put:
     method: PUT
     path: /{{path .Key}}?value={{.Value}}
+    body: '{"password": "planted-in-a-body"}'
     answers: [{status: 200, means: ok}]
 `
 
 var (
 	plantedValue = regexp.MustCompile(`planted[-a-z]*`)
+	clearValue   = regexp.MustCompile(`planted[-a-z%2F]*("wörd" 𝄞)?`)
 	base64Text   = regexp.MustCompile(`[A-Za-z0-9+/]{16,}`)
 )
 
@@ -74,9 +83,10 @@ func TestAPlantedValueIsFoundWhenItIsPacked(t *testing.T) {
 
 // indiscreetUser runs commands on that store, and searches all that they print and write.
 type indiscreetUser struct {
-	t      *testing.T
-	dir    string // in which the commands run
-	system string // path of the system file, whose directory is not searched
+	t       *testing.T
+	dir     string // in which the commands run
+	system  string // path of the system file, whose directory is not searched
+	webhook string
 }
 
 func newIndiscreetUser(t *testing.T) indiscreetUser {
@@ -88,95 +98,56 @@ func newIndiscreetUser(t *testing.T) indiscreetUser {
 	for name, text := range map[string]string{
 		"main.go": read(t, "testdata/indiscreet/main.go"), "go.mod": "module indiscreet\n\ngo 1.22\n",
 		"store.yaml": indiscreetStore, "second": "planted-in-a-file\n",
-		"references.yaml": strings.Replace(indiscreetStore, "planted-clear-word", "secret(env:PLANTED)", 1),
+		"references.yaml": clearValue.ReplaceAllString(indiscreetStore, "secret(env:PLANTED)"),
 	} {
 		if err := os.WriteFile(filepath.Join(source, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	u := indiscreetUser{t, dir, filepath.Join(source, "store.yaml")}
+	chat := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); len(plantedIn(body)) > 0 {
+			t.Errorf("the webhook has received %s", body)
+		}
+	}))
+	t.Cleanup(chat.Close)
+	u := indiscreetUser{t, dir, filepath.Join(source, "store.yaml"), chat.URL + "/hooks/planted-in-a-webhook"}
 	t.Cleanup(u.searchFiles)
 	return u
 }
 
 // run runs a command, which must print want, so that it cannot pass by having nothing to say.
-func (u indiscreetUser) run(line, want string) {
+func (u indiscreetUser) run(line, want string, variables ...string) {
 	u.t.Helper()
 	c := newChecker(u.t, strings.Fields(line)...)
 	c.Dir = u.dir
-	c.Env = append(os.Environ(), "PLANTED=planted-by-name", "GITHUB_ACTIONS=true",
-		"GITHUB_STEP_SUMMARY="+filepath.Join(u.dir, "step-summary.md"))
+	c.Env = append(os.Environ(), "PLANTED=planted-by-name", "JOB_TOKEN=planted-by-the-job",
+		"CAPSIZE_NOTIFY="+u.webhook, "GITHUB_ACTIONS=true", "GITHUB_STEP_SUMMARY="+filepath.Join(u.dir, "step-summary.md"))
+	c.Env = append(c.Env, variables...)
 	status := c.run(u.t)
 	if found := plantedIn(c.out.Bytes()); len(found) > 0 || !strings.Contains(c.out.String(), want) {
 		u.t.Errorf("checker %s: exit status %d; it shows %q, or lacks %q:\n%s", line, status, found, want, &c.out)
 	}
 }
 
-// searchFiles allows a secret in clear text only in the files from which a run is repeated or judged.
+// searchFiles searches all files that the commands have written.
 func (u indiscreetUser) searchFiles() {
-	allowed := 0
+	hidden := 0
 	err := filepath.WalkDir(u.dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() || filepath.Dir(path) == filepath.Dir(u.system) {
 			return err
 		}
-		isEvidence := slices.Contains([]string{"plan.yaml", "system.yaml", "history.jsonl", "db.log"}, entry.Name()) &&
-			!strings.Contains(path, "capsize-regress")
-		for _, value := range plantedIn([]byte(read(u.t, path))) {
-			if !isEvidence || !strings.HasPrefix(value, "planted-clear") {
-				u.t.Errorf("%s has %s", path, value)
-				break
-			}
-			allowed++
+		text := read(u.t, path)
+		isProgram := strings.HasPrefix(text, "\x7fELF") // --keep-data keeps the store, which knows the word.
+		if isProgram {
+			return nil
 		}
+		if found := plantedIn([]byte(text)); len(found) > 0 {
+			u.t.Errorf("%s has %q", path, found)
+		}
+		hidden += strings.Count(text, "REDACTED")
 		return nil
 	})
-	if err != nil || allowed == 0 {
-		u.t.Errorf("the search has not even found the secrets of the system file: %v", err)
+	if err != nil || hidden == 0 {
+		u.t.Errorf("no file has had a secret to hide: %v", err)
 	}
-}
-
-const (
-	clearFlag    = " --node-env=DB_TOKEN=planted-clear-flag"
-	oneShortNode = " --nodes=1 --nemesis=none --time-limit=20s --rate=200 --concurrency=2" + clearFlag // it exits earlier
-)
-
-func TestNoCommandShowsOrSavesAPlantedSecret(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	u := newIndiscreetUser(t)
-	system := " --system=" + u.system
-	u.run("run"+system+oneShortNode, "login REDACTED")
-	u.run("check runs/latest --json", "login REDACTED")
-	u.run("report runs/latest", "report")
-	u.run("regress --save runs/latest saved", "saved")
-	u.run("explore --json --budget=1m --shrink=0 --parallel=1 --nodes=1 --nemesis=pause --rate=200"+system+clearFlag, `"cause": "panic login REDACTED`)
-	u.run("explore --workers=2 --dry-run"+system, "must not contain secrets")
-	u.run("explore --workers=2 --dry-run"+strings.Replace(system, "store.yaml", "references.yaml", 1), "key: PLANTED")
-}
-
-func TestNoLongCommandShowsOrSavesAPlantedSecret(t *testing.T) {
-	testenv.Nightly(t)
-	t.Parallel()
-	u := newIndiscreetUser(t)
-	system := " --system=" + u.system
-	matrix := filepath.Join(t.TempDir(), "matrix.yaml")
-	tests := "repeat: 1\ntests: [{systems: [" + u.system + "], faults: [none], plan: {nodes: 1, time-limit: 20s, rate: 200}}]\n"
-	if err := os.WriteFile(matrix, []byte(tests), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	u.run("run --json"+system+oneShortNode, "login REDACTED")
-	u.run("shrink runs/latest --budget=10s", "rerun")
-	u.run("doctor --nodes=1"+system+clearFlag, "kill")
-	u.run("conform --json --nodes=1 --nemesis=none --ready-limit=5s"+system+clearFlag, "REDACTED")
-	u.run("compare --json --repeat=1 "+u.system+" "+u.system+oneShortNode, "REDACTED")
-	u.run("nightly "+matrix, "Unexpected exit")
-	u.run("explore --budget=1m --shrink=5s --parallel=1 --nodes=1 --nemesis=pause --rate=200"+system+clearFlag, "login REDACTED")
-}
-
-func TestNoSimulationShowsOrSavesAPlantedSecret(t *testing.T) {
-	testenv.Nightly(t)
-	t.Parallel()
-	u := newIndiscreetUser(t)
-	u.run("simulate --json --seeds=5 --shrink=2s --nodes=1 --nemesis=pause --node-env=FIRST=secret(env:PLANTED) --system="+u.system+clearFlag,
-		`"cause": "panic login REDACTED`)
 }

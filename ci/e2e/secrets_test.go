@@ -54,32 +54,99 @@ func runTalkativeStore(t *testing.T, dir string, flags ...string) *checker {
 	return c
 }
 
-func TestANamedSecretIsInNoFileAndTheRunCanBeRepeated(t *testing.T) {
+func TestASavedRunIsJudgedWithoutItsSecretsAndRepeatedWithThem(t *testing.T) {
 	testenv.Slow(t)
-	c := runTalkativeStore(t, t.TempDir(), "--keep-data", "--log-pattern=^login", "--node-env=DB_PASSWORD=clear-text")
+	t.Parallel()
+	c := runTalkativeStore(t, t.TempDir(), "--keep-data", "--node-env=DB_PASSWORD=swordfish-4",
+		"--log-pattern=^login .* swordfish-4$")
 	if status := c.run(t); status != 1 || !strings.Contains(c.out.String(), "login REDACTED REDACTED REDACTED") ||
-		!strings.Contains(c.out.String(), "in clear text (DB_PASSWORD)") ||
-		strings.Contains(c.out.String(), "swordfish") || strings.Contains(c.out.String(), "clear-text") {
+		!strings.Contains(c.out.String(), "set DB_PASSWORD to repeat") || strings.Contains(c.out.String(), "swordfish") {
 		t.Fatalf("exit status %d\n%s", status, c.out.String())
 	}
 	dir := c.runDir(t)
 	if err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || entry.Name() == "agent" {
-			return err
+		if err == nil && entry.Type().IsRegular() && entry.Name() != "agent" && strings.Contains(read(t, path), "swordfish") {
+			t.Errorf("%s has a secret", path)
 		}
-		text, saved := read(t, path), entry.Name() == "plan.yaml" || entry.Name() == "db.log"
-		if strings.Contains(text, "swordfish") || strings.Contains(text, "clear-text") != saved {
-			t.Errorf("%s: %.1000s", path, text)
-		}
-		return nil
+		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
-	again := newChecker(t, "run", "--config="+filepath.Join(dir, "plan.yaml"), "--log-pattern=^never")
-	if again.Env = c.Env; again.run(t) != 0 {
-		t.Errorf("the repetition:\n%s", again.out.String())
+	fails(t, newChecker(t, "check", dir), 1, "login REDACTED")
+	config := "--config=" + filepath.Join(dir, "plan.yaml")
+	fails(t, newChecker(t, "run", config), 64, "DB_PASSWORD is not set, or empty; secret(env:FLAG_SECRET)")
+	again := newChecker(t, "run", config)
+	again.Env = append(c.Env, "DB_PASSWORD=swordfish-4")
+	fails(t, again, 1, "login REDACTED REDACTED REDACTED")
+}
+
+func TestAPasswordThatARunAlsoMeansOtherwiseLeavesItsVerdict(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	// These are the name of the node, a value, a key, and words of the history and of the verdict.
+	const harmless = "--node-env=A_PASSWORD=n1,B_PASSWORD=1,C_PASSWORD=k0,D_PASSWORD=status,E_PASSWORD=valid"
+	for name, c := range map[string]struct {
+		flags  []string
+		status int
+	}{
+		"names":             {[]string{harmless, "--log-pattern=^never"}, 0},
+		"word of a pattern": {[]string{harmless, "--node-env=DB_PASSWORD=damaged", "--log-pattern=damaged"}, 1},
+		"part of a secret":  {[]string{"--node-env=DB_PASSWORD=lost-81v7", "--log-pattern=lost"}, 1},
+		"ignored line":      {[]string{"--node-env=DB_PASSWORD=fine-81v7", "--log-pattern=^login", "--log-ignore=fine"}, 0},
+		"replacement":       {[]string{"--log-pattern=[A-Z]{8}"}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			run := runTalkativeStore(t, t.TempDir(), c.flags...)
+			if status := run.run(t); status != c.status {
+				t.Fatalf("exit status %d\n%s", status, &run.out)
+			}
+			if log := read(t, filepath.Join(run.runDir(t), "nodes/n1/db.log")); strings.Contains(log, "81v7") {
+				t.Errorf("the log is %s", log)
+			}
+			if check := newChecker(t, "check", run.runDir(t)); check.run(t) != c.status {
+				t.Errorf("the saved run has another verdict:\n%s", &check.out)
+			}
+		})
 	}
-	fails(t, newChecker(t, "run", "--config="+filepath.Join(dir, "plan.yaml")), 64, "FLAG_SECRET is not set")
+}
+
+const (
+	clearFlags   = " --node-env=DB_TOKEN=planted-in-a-flag --settings=api-key=planted-setting --log-ignore=^planted-in-a-flag"
+	oneShortNode = " --nodes=1 --nemesis=none --time-limit=20s --rate=200 --concurrency=2" + clearFlags // it exits earlier
+	shortSearch  = " --json --parallel=1 --nodes=1 --nemesis=pause --rate=200" + clearFlags
+	cause        = `"cause": "panic login REDACTED`
+)
+
+// TestNoCommandShowsOrSavesAPlantedSecret gives a secret to each place where one can enter, runs each command that
+// writes files, and searches all of these.
+func TestNoCommandShowsOrSavesAPlantedSecret(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	u := newIndiscreetUser(t)
+	system := " --system=" + u.system
+	u.run("run --keep-data"+system+oneShortNode, "login REDACTED")
+	u.run("check runs/latest --json", "login REDACTED")
+	u.run("report runs/latest", "report")
+	u.run("export runs/latest exported.edn", "")
+	u.run("regress --save runs/latest saved", "DB_TOKEN")
+	u.run("regress --repeat=1 --explore=0", "login REDACTED", "DB_TOKEN=planted-again", "API_KEY_2=planted-as-well")
+	u.run("explore --budget=1m --shrink=0"+system+shortSearch, cause)
+	u.run("explore --workers=2 --dry-run"+system, "must not contain secrets")
+	u.run("explore --workers=2 --dry-run"+strings.Replace(system, "store.yaml", "references.yaml", 1), "key: PLANTED")
+	matrix := filepath.Join(filepath.Dir(u.system), "matrix.yaml")
+	write(t, matrix, "repeat: 1\ntests: [{systems: ["+u.system+"], faults: [none], plan: {nodes: 1, time-limit: 20s, "+
+		"rate: 200, node-env: [DB_TOKEN=planted-in-a-matrix]}}]\n")
+	u.run("nightly "+matrix, "Unexpected exit")
+	t.Run("long commands", func(t *testing.T) {
+		testenv.Nightly(t)
+		u.t = t
+		u.run("doctor --nodes=1"+system+clearFlags, "kill")
+		u.run("conform --json --nodes=1 --nemesis=none --ready-limit=5s"+system+clearFlags, "REDACTED")
+		u.run("compare --json --repeat=1 "+u.system+" "+u.system+oneShortNode, "REDACTED")
+		u.run("explore --budget=1m --shrink=5s"+system+shortSearch, cause)
+		u.run("simulate --seeds=5 --shrink=2s"+system+shortSearch, cause)
+	})
 }
 
 func TestWithoutRootTheParentInstallsAndNotifies(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
@@ -40,6 +41,7 @@ func (h *host) attach(ctx context.Context, argv []string) (*session, error) {
 	argv = append(slices.Clone(h.enter), argv...)
 	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = h.dir
+	cmd.Env = append(mask.Inheritable(), "PWD="+h.dir) // An agent passes its environment on to the nodes.
 	cmd.SysProcAttr = platform.OwnGroup()
 	stderr, err := os.OpenFile(filepath.Join(h.dir, filepath.Base(program)+".stderr"), os.O_CREATE|os.O_WRONLY|os.O_APPEND,
 		0o644)

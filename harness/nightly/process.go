@@ -112,6 +112,10 @@ func (c call) writeFiles(command, dir string) (flags []string, err error) {
 	if err := makeAbsolute(&c.plan); err != nil {
 		return nil, err
 	}
+	// The night then has the values too, which its later children need to repeat the runs of this one.
+	if err := c.plan.ReferToSecrets(); err != nil {
+		return nil, err
+	}
 	config := harness.Directory(dir).Plan()
 	switch command {
 	case "run":

@@ -203,11 +203,12 @@ func restoreRelease(text string, plan *harness.Plan) error {
 	return nil
 }
 
-// restoreSecrets replaces each masked setting of a saved test by tonight's setting with that name.
+// restoreSecrets replaces each setting of a saved test that is masked or has a reference by tonight's setting with that
+// name. So a record cannot choose the secrets that a node gets.
 func restoreSecrets(saved, tonight []string) error {
 	for i, setting := range saved {
 		name, value, _ := strings.Cut(setting, "=")
-		if !strings.Contains(value, secrets.Redacted) {
+		if !strings.Contains(value, secrets.Redacted) && !strings.Contains(value, "secret(") {
 			continue
 		}
 		at := slices.IndexFunc(tonight, func(other string) bool { return strings.HasPrefix(other, name+"=") })

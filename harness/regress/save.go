@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -25,7 +22,7 @@ import (
 
 // Save writes the test of a failed run to dir, which must not exist. The test refers to the system file and the
 // programs of the working tree that dir is in, or else of the working directory. Save returns the variables from which
-// the test reads the secrets that the run had in clear text.
+// the test reads the secrets of its plan.
 func Save(run harness.Directory, dir string) (variables []string, err error) {
 	title, err := titleOfFailure(run)
 	if err != nil {
@@ -45,11 +42,10 @@ func Save(run harness.Directory, dir string) (variables []string, err error) {
 	if err := place.adopt(&plan, run); err != nil {
 		return nil, err
 	}
-	variables, err = referToSecrets(&plan)
-	if err != nil {
+	if err := plan.ReferToSecrets(); err != nil { // An earlier release has saved them in clear text.
 		return nil, err
 	}
-	return variables, write(dir, title, plan, run)
+	return secrets.VariablesIn(plan), write(dir, title, plan, run)
 }
 
 // titleOfFailure returns what went wrong in a run, or why the run cannot become a regression test.
@@ -182,38 +178,6 @@ func (p place) adoptWorkingCopy(plan *harness.Plan, run harness.Directory) error
 	}
 	plan.SystemVersion = p.relative(local.SystemVersion)
 	return nil
-}
-
-var notInVariable = lazy.Compile(`[^A-Z0-9]+`)
-
-// referToSecrets replaces the obvious secrets of a plan with references to variables, and returns their names.
-func referToSecrets(plan *harness.Plan) (variables []string, err error) {
-	for _, list := range []*[]string{&plan.NodeEnv, &plan.NodeArgs, &plan.Settings} {
-		text, err := yaml.Marshal(*list)
-		if err != nil {
-			return nil, fmt.Errorf("look for secrets: %w", err)
-		}
-		masked, _ := new(mask.Mask).YAML(string(text))
-		var words []string
-		if err := yaml.Unmarshal([]byte(masked), &words); err != nil {
-			return nil, fmt.Errorf("look for secrets: %w", err)
-		}
-		for i, word := range words {
-			if word == (*list)[i] {
-				continue
-			}
-			name, _, assigns := strings.Cut(word, "=")
-			if !assigns && i > 0 {
-				name = words[i-1] // the flag whose value it is
-			}
-			name = strings.Trim(notInVariable.ReplaceAllString(strings.ToUpper(name), "_"), "_")
-			words[i] = strings.ReplaceAll(word, secrets.Redacted, "secret(env:"+name+")")
-			variables = append(variables, name)
-		}
-		*list = words
-	}
-	slices.Sort(variables)
-	return slices.Compact(variables), nil
 }
 
 // write creates the directory of a test. It leaves none after an error.

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
@@ -63,9 +64,10 @@ type Input struct {
 func InputOfFile(spec *command.Spec) Input {
 	source := systems.Source{Dir: spec.Directory, Package: spec.Package, Tags: buildTags(spec.Install)}
 	version := workcopy.BuildKey(spec.Directory)
+	flags := secrets.Rewrite(spec.BuildFlags, secrets.Expand)
 	return Input{
-		Name:    fmt.Sprintf("%q %q %q %q %t", version, source, spec.Packages, spec.BuildFlags, spec.UsesGRPC()),
-		Helpers: spec.Packages, Flags: spec.BuildFlags, CallsGRPC: spec.UsesGRPC(),
+		Name:    fmt.Sprintf("%q %q %q %q %t", version, source, spec.Packages, flags, spec.UsesGRPC()),
+		Helpers: spec.Packages, Flags: flags, CallsGRPC: spec.UsesGRPC(),
 		Source: func(context.Context) (systems.Source, error) { return source, nil },
 	}
 }

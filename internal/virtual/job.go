@@ -29,10 +29,12 @@ type Job struct {
 	Setup  systems.Setup
 	// SecretFiles has the secrets that the checker has read from files, because a pipe can be read only once.
 	SecretFiles map[string]string
-	Schedule    schedule.Schedule // without random steps
-	LinkDelay   time.Duration
-	StrictNames bool
-	Start       time.Time // of virtual time; zero: that of a bubble
+	// AdoptedSecrets has those that were given in clear text, because the simulator may have started before.
+	AdoptedSecrets []string
+	Schedule       schedule.Schedule // without random steps
+	LinkDelay      time.Duration
+	StrictNames    bool
+	Start          time.Time // of virtual time; zero: that of a bubble
 	// LibrarySnapshots is the number of entries after which the Raft library takes a snapshot; 0: as the program says.
 	LibrarySnapshots int
 

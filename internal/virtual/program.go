@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
@@ -55,6 +56,7 @@ func CleanScratch() (removed []string, err error) {
 
 // Run performs a job in a simulator of its own. An error means that the simulator has ended instead.
 func (p *Program) Run(ctx context.Context, job Job) (Result, error) {
+	job.AdoptedSecrets = secrets.Adopted()
 	used, isChecked := p.takeIdle()
 	if isChecked {
 		return p.runInBoth(ctx, job, used)

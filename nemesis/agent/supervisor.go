@@ -208,7 +208,7 @@ func startProgram(
 	}
 	kept := tree.Spec{
 		Argv: spec.Argv, Env: spec.Env, Dir: spec.Dir, HookClock: spec.Clock, Leash: leash, Keep: spec.KeepLines,
-		Log: spec.Log, Secrets: spec.Secrets, User: spec.User,
+		Log: spec.Log, Secrets: spec.Secrets, Readers: spec.Readers, User: spec.User,
 	}
 	if spec.Disk {
 		kept.Disk = spec.Data

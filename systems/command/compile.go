@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -81,7 +82,7 @@ func (s *Spec) compile() (err error) {
 			return err
 		}
 	}
-	if s.expected, err = expression("expected-errors", s.Expected); err != nil {
+	if s.expected, err = expression("expected-errors", secrets.HiddenPattern(s.Expected)); err != nil {
 		return err
 	}
 	for name := range s.Releases {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
@@ -35,13 +36,17 @@ func (o *Origin) HasChanged() bool {
 	return err == nil && digestOf(text) != o.SHA256
 }
 
-// Save writes a copy of the file that names its origin. Relative paths keep their meaning.
+// Save writes a copy of the file that names its origin. Relative paths keep their meaning. The copy has a reference
+// such as secret(env:DB_PASSWORD) in place of each secret, which this process and its children can resolve.
 func (s *Spec) Save(path string) error {
 	copied := *s
 	if copied.CopyOf == nil {
 		copied.CopyOf = s.origin
 	}
 	data, err := copied.marshal()
+	if err == nil {
+		data, err = mask.Refer(data)
+	}
 	if err != nil {
 		return fmt.Errorf("save %s: %w", path, err)
 	}

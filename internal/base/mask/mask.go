@@ -1,11 +1,11 @@
-// Package mask removes from reports what is obviously secret, although the user did not name it as a secret: the values
-// of names such as password, token and authorization, the passwords of URLs, and bearer tokens. These are guesses, so
-// they change only what people read, never the files from which a run is judged or repeated.
+// Package mask recognizes what is obviously secret, although the user did not name it as a secret: the values of names
+// such as password, token and authorization, the passwords of URLs, and bearer tokens.
 //
-// Such values are learnt from the plan and the system file, and are then found without their names too, as in a log
-// line that echoes one. [Learn] does that for all that this process writes, and a [Mask] for one stored run. Both also
-// hide the secrets that package secrets has resolved. Whatever is printed or saved as a result goes through [Text] or
-// [Record], so a writer needs to know nothing about the run that a text came from.
+// [Refer] turns those of a plan or a system file into references, after which package secrets hides them everywhere,
+// and [Inheritable] keeps those of the environment from the nodes. In any other text they are guesses, so [Text] and
+// [Record] change only what people read, never the files from which a run is judged. Whatever is printed or saved as a
+// result goes through these two, so a writer needs to know nothing about the run that a text came from. A [Mask] also
+// knows the secrets that earlier releases have saved in a run's plan and system file.
 package mask
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
-// Mask masks the texts of one run. The zero value, and nil, know only what the process has learnt.
+// Mask masks the texts of one run. The zero value, and nil, know only the secrets of this process.
 type Mask struct {
 	values secrets.Values
 }
@@ -38,28 +38,29 @@ func Of(paths ...string) *Mask {
 
 // Text masks any text.
 func (m *Mask) Text(text string) string {
-	text = hideLearnt(secrets.Hide(text))
+	text = secrets.Hide(text)
 	if m != nil {
 		text = m.values.Hide(text)
 	}
-	return replaceInText(text, false, func(_, _ string) {})
+	return replaceInText(text, false, redact)
 }
+
+// replacer returns the text that replaces the value of a secret with a name.
+type replacer func(name, value string) string
+
+func redact(_, _ string) string { return secrets.Redacted }
 
 // YAML masks a plan or a system file, learns the values, and returns the names that they had. A text without obvious
 // secrets is returned as it is. YAML must not be called concurrently with other methods.
 func (m *Mask) YAML(text string) (masked string, names []string) {
-	return replaceInYAML(text, &m.values)
-}
-
-// replaceInYAML masks a plan or a system file, adds the values to a set, and returns the names that they had.
-func replaceInYAML(text string, values *secrets.Values) (masked string, names []string) {
-	found := func(name, value string) {
+	found := func(name, value string) string {
 		if len(value) >= secrets.MinDistinctBytes { // masking every "1" or "admin" would make reports unreadable
-			values.Add(value)
+			m.values.Add(value)
 		}
 		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
+		return secrets.Redacted
 	}
 	document := new(yaml.Node)
 	if yaml.Unmarshal([]byte(text), document) != nil {
@@ -104,7 +105,10 @@ func InConfig(text string) []string {
 // ValuesInConfig returns the names of the secrets in a text with settings, by their values.
 func ValuesInConfig(text string) map[string]string {
 	names := make(map[string]string)
-	replaceInText(text, true, func(name, value string) { names[value] = name })
+	replaceInText(text, true, func(name, value string) string {
+		names[value] = name
+		return secrets.Redacted
+	})
 	return names
 }
 
@@ -113,7 +117,10 @@ func InProgram(text string) []string { return namesIn(text, false, nil) }
 
 // namesIn adds the names of the secrets in a text to a list.
 func namesIn(text string, isConfig bool, names []string) []string {
-	replaceInText(text, isConfig, func(name, _ string) { names = append(names, name) })
+	replaceInText(text, isConfig, func(name, _ string) string {
+		names = append(names, name)
+		return secrets.Redacted
+	})
 	if secrets.Hide(text) != text {
 		names = append(names, "the value of a reference")
 	}
@@ -153,43 +160,50 @@ func withoutSelectors(text string, node *yaml.Node) string {
 	return text
 }
 
-// replaceInNode masks the scalars below a node. The structure tells where a value ends, even if it has spaces.
-func replaceInNode(node *yaml.Node, found func(name, value string)) {
+// replaceInNode replaces the secrets in the scalars below a node.
+func replaceInNode(node *yaml.Node, replace replacer) {
 	for i, child := range node.Content {
 		if hasSelectors(node, i) {
 			continue
 		}
 		if child.Kind != yaml.ScalarNode {
-			replaceInNode(child, found)
+			replaceInNode(child, replace)
 			continue
 		}
-		name := ""
-		value := child.Value
-		if parts := assignment.FindStringSubmatch(value); parts != nil && isSecretName(parts[1], true) &&
-			node.Kind == yaml.SequenceNode {
-			name, value = parts[1], parts[2]
-		} else if followsItsName(node, i) {
-			name = node.Content[i-1].Value
-		}
-		hasSecretName := isSecretName(name, true) && plainName.MatchString(name)
-		if hasSecretName {
-			value = scheme.ReplaceAllString(value, "")
-		}
-		var masked string
-		if hasSecretName && isSecretValue(name, value, true) {
-			found(name, value)
-			masked = strings.TrimSuffix(child.Value, value) + secrets.Redacted
-		} else {
-			masked = replaceInText(child.Value, true, found)
-		}
-		if masked != child.Value {
+		if masked := replaceInScalar(node, i, child.Value, replace); masked != child.Value {
 			child.SetString(masked)
 		}
 	}
 }
 
+// replaceInScalar replaces the secrets in the text of a node's child. The structure tells where a value ends, even if
+// it has spaces.
+func replaceInScalar(node *yaml.Node, child int, text string, replace replacer) string {
+	name := ""
+	value := text
+	if parts := assignment.FindStringSubmatch(value); parts != nil && isSecretName(parts[1], true) &&
+		node.Kind == yaml.SequenceNode {
+		name, value = parts[1], parts[2]
+	} else if followsItsName(node, child) {
+		name = node.Content[child-1].Value
+	}
+	if name == "--user" && strings.Contains(value, ":") { // It has the form USER:PASSWORD.
+		_, value, _ = strings.Cut(value, ":")
+	} else if isSecretName(name, true) && plainName.MatchString(name) {
+		value = scheme.ReplaceAllString(value, "")
+	} else {
+		return replaceInText(text, true, replace)
+	}
+	if !isSecretValue(name, value, true) {
+		return replaceInText(text, true, replace)
+	}
+	return strings.TrimSuffix(text, value) + replace(name, value)
+}
+
 // valuePattern matches a value in a text: a quoted one, or one that ends at a space or a separator.
 const valuePattern = `(\\"[^"\\\n]*\\"|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"'\\,;&]+)`
+
+const nameInURL = "the password of a URL"
 
 const (
 	secretWords = `pass(?:word|wd|phrase)?|pwd?|secret|token|credentials?|authorization|auth|cookie|key`
@@ -209,7 +223,9 @@ var inText = []*lazy.Regexp{
 var prose = lazy.Compile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
 
 // hints are in every text that inText matches, and in every name of a secret. Looking for them is much faster.
-var hints = []string{"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "--user", "@"}
+var hints = []string{
+	"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "jwt", "--user", "@",
+}
 
 func hasHint(lower string) bool {
 	return slices.ContainsFunc(hints, func(hint string) bool { return strings.Contains(lower, hint) })
@@ -239,8 +255,8 @@ func findValues(pattern *lazy.Regexp, text string) (matches [][]int) {
 	}
 }
 
-// replaceInText masks the values that follow the name of a secret, and reports each.
-func replaceInText(text string, isConfig bool, found func(name, value string)) string {
+// replaceInText replaces the values that follow the name of a secret.
+func replaceInText(text string, isConfig bool, replace replacer) string {
 	lower := strings.ReplaceAll(strings.ToLower(text), `"key"`, "") // which every line of a history has
 	if !hasHint(lower) {
 		return text
@@ -252,7 +268,7 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 			name, quoted := text[at[2]:at[3]], text[at[4]:at[5]]
 			value := scheme.ReplaceAllString(strings.Trim(quoted, `"'\`), "")
 			if name == "://" {
-				name = "the password of a URL"
+				name = nameInURL
 			} else if name != "--user" && !strings.EqualFold(name, "bearer") && !isSecretName(name, isConfig) {
 				continue
 			}
@@ -260,9 +276,8 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 			if isNextFlag || prose.MatchString(text[at[2]:at[5]]) || !isSecretValue(name, value, isConfig) {
 				continue
 			}
-			found(name, value)
 			start := at[4] + strings.LastIndex(quoted, value)
-			masked.WriteString(text[copied:start] + secrets.Redacted)
+			masked.WriteString(text[copied:start] + replace(name, value))
 			copied = start + len(value)
 		}
 		text = masked.String() + text[copied:]
@@ -273,17 +288,20 @@ func replaceInText(text string, isConfig bool, found func(name, value string)) s
 var (
 	// secretName matches a name by its last word.
 	secretName = lazy.Compile(`(?i)(pass(word|wd|phrase)|secret|token|credentials?|authorization|cookie|` +
-		`[_.-](pass|pwd?|auth)|(require|store)pass|masterauth|` +
+		`[_.-](pass|pwd?|auth|pin|jwt)|(require|store)pass|masterauth|` +
 		`(api|access|secret|private|auth|encrypt(ion)?|signing|licen[cs]e|master|shared|account|app)[_.-]?key)$`)
 	// configName matches further names in a plan or a system file. In a log or an error, a key is mostly one of the store.
 	configName   = lazy.Compile(`^(KEY|PASS|PW)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
+	shortName    = lazy.Compile(`^(PASS|PW)$`)
 	variableName = lazy.Compile(`^[A-Z][A-Z0-9_]*_KEY$`)
 	// harmlessName matches names that only look secret: keys of a plan, the name of an etcd cluster, and settings.
 	harmlessName = lazy.Compile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?token|` +
 		`file|path|dir|ttl|timeout|name|type|length|size|tokens)$`)
 	// harmlessValue matches switches, templates, variables of a shell, and what is masked already.
-	harmlessValue = lazy.Compile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|)$|^\{\{|^[{\[]$|^\$[{(A-Z]|` +
-		secrets.Redacted)
+	harmlessValue = lazy.Compile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|jwt|)$|^\{\{|^[{\[]$|` +
+		`^\$([{(A-Z]|\d$)|` + secrets.Redacted)
+	// amount matches the value of a setting such as TOKEN_RATE, whose name merely has the word of a secret.
+	amount = lazy.Compile(`^\d{1,5}(\.\d+)?([nuµm]?s|[mh%]|[KMG]i?B?)?$`)
 	// A key or a token may be the path of the file that has it, or a fencing token.
 	keyFile      = lazy.Compile(`^(\.{0,2}/[a-z0-9_./-]*|[\w./-]+\.(pem|key))$`)
 	fencingToken = lazy.Compile(`^\d+\W*$`)
@@ -309,6 +327,11 @@ func isSecretName(name string, isConfig bool) bool {
 
 func isSecretValue(name, value string, isConfig bool) bool {
 	if harmlessValue.MatchString(value) || strings.Contains(value, "secret(") {
+		return false
+	}
+	isSwitch := (value == "0" || value == "1") && !strings.HasSuffix(strings.ToLower(name), "password")
+	isSetting := configName.MatchString(name) && !secretName.MatchString(name) && !shortName.MatchString(name)
+	if isConfig && (isSwitch || isSetting && amount.MatchString(value)) {
 		return false
 	}
 	if isConfig {

@@ -103,7 +103,7 @@ func TestARecordLosesWhatTheProcessHasLearntButKeepsItsNames(t *testing.T) {
 	if got := Record(result); got != result {
 		t.Errorf("before it is learnt: %+v", got)
 	}
-	Learn("start: [node, --password=learnt-value]")
+	refer(t, "start: [node, --password=learnt-value]")
 	if got := Record(result).Failures[0]; got != (failure{"login REDACTED was refused", "runs/learnt-value"}) {
 		t.Errorf("%+v", got)
 	}

@@ -3,42 +3,126 @@ package secrets
 import (
 	"bufio"
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
-// HideInFile replaces the values of all resolved secrets in a file that a node wrote. It replaces the file atomically,
-// and only if it contains one.
+// HideInFile hides all secrets in a file that a node wrote, also if that is compressed with gzip or zstd. It replaces
+// the file atomically, and only if it contains one.
 func HideInFile(path string) error {
-	from, err := os.Open(path)
+	file, err := os.Open(path)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = from.Close() }() // only read
-	info, err := from.Stat()
+	defer func() { _ = file.Close() }() // only read
+	info, err := file.Stat()
 	if err != nil {
 		return err
 	}
-	if _, changed, err := CopyLines(io.Discard, from, path, Hide); err != nil || !changed {
+	hide := Hide
+	if strings.Contains(filepath.Base(path), ".jsonl") {
+		hide = hideInJSON
+	}
+	format := formatOf(file)
+	copyTo := func(to io.Writer) (changed bool, err error) {
+		text, err := format.open(io.NewSectionReader(file, 0, info.Size()))
+		if err != nil {
+			return false, err
+		}
+		defer func() { _ = text.Close() }() // only read
+		_, changed, err = CopyLines(to, text, path, hide)
+		return changed, err
+	}
+	changed, err := copyTo(io.Discard)
+	if !changed && format != uncompressed { // A node's data may merely begin like a compressed file.
+		return nil
+	}
+	if !changed {
 		return err
 	}
-	to, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, info.Mode().Perm())
-	if err != nil {
-		return err
+	return files.Replace(path, info.Mode().Perm(), func(out io.Writer) error {
+		to, finish := format.create(out)
+		_, err := copyTo(to)
+		return errors.Join(err, finish())
+	})
+}
+
+// format is a kind of compression, which is named by the bytes with which its files begin.
+type format string
+
+const (
+	uncompressed format = ""
+	gzipped      format = "\x1f\x8b\x08"
+	zstandard    format = "\x28\xb5\x2f\xfd"
+)
+
+func formatOf(file io.ReaderAt) format {
+	head := make([]byte, len(zstandard))
+	_, _ = file.ReadAt(head, 0) // A shorter file is not compressed.
+	for _, f := range []format{gzipped, zstandard} {
+		if bytes.HasPrefix(head, []byte(f)) {
+			return f
+		}
 	}
-	_, _, err = CopyLines(to, io.NewSectionReader(from, 0, info.Size()), path, Hide)
-	if err = errors.Join(err, to.Close()); err != nil {
-		return errors.Join(err, os.Remove(to.Name()))
+	return uncompressed
+}
+
+func (f format) open(file io.Reader) (io.ReadCloser, error) {
+	switch f {
+	case gzipped:
+		return gzip.NewReader(file)
+	case zstandard:
+		decoder, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return nil, err
+		}
+		return decoder.IOReadCloser(), nil
 	}
-	return os.Rename(to.Name(), path)
+	return io.NopCloser(file), nil
+}
+
+func (f format) create(file io.Writer) (to io.Writer, finish func() error) {
+	switch f {
+	case gzipped:
+		encoder := gzip.NewWriter(file)
+		return encoder, encoder.Close
+	case zstandard:
+		encoder, _ := zstd.NewWriter(file, zstd.WithEncoderConcurrency(1)) // Only an invalid option fails.
+		return encoder, encoder.Close
+	}
+	return file, func() error { return nil }
 }
 
 var jsonString = lazy.Compile(`"(?:[^"\\]|\\.)*"`)
+
+// hideInJSON hides the secrets in a line of a record such as a trace. A checker reads its numbers and its single words,
+// such as "term" and "leader", so these remain even if one of them is a password too.
+func hideInJSON(line string) string {
+	hidden := Hide(line)
+	if hidden == line || !json.Valid([]byte(line)) {
+		return hidden
+	}
+	return jsonString.ReplaceAllStringFunc(line, func(quoted string) string {
+		var text string
+		_ = json.Unmarshal([]byte(quoted), &text) // The line is valid.
+		hidden := Hide(text)
+		if hidden == text || IsOrdinary(text) && identifier.MatchString(text) {
+			return quoted
+		}
+		encoded, _ := json.Marshal(hidden) // A string always has an encoding.
+		return string(encoded)
+	})
+}
 
 // CopyLines copies the text of the file with that name, and applies replace to each line. It returns the size of the
 // copy, and whether it differs. A file of JSON lines remains valid, because a secret that consists of digits must not
@@ -51,7 +135,8 @@ func CopyLines(to io.Writer, from io.Reader, name string, replace func(string) s
 	changed := false
 	for {
 		line, err := reader.ReadString('\n')
-		if err != nil && !errors.Is(err, io.EOF) {
+		// A compressed file has no proper end if its writer was killed.
+		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return size, changed, err
 		}
 		replaced := replace(line)
@@ -66,8 +151,12 @@ func CopyLines(to io.Writer, from io.Reader, name string, replace func(string) s
 	}
 }
 
-// maxHeldBytes is how much of an incomplete line a [Writer] holds back.
-const maxHeldBytes = 64 << 10
+// A [Writer] holds back an incomplete line until it has maxHeldBytes. It then still holds back minHeldBytes, in which a
+// value may begin.
+const (
+	maxHeldBytes = 128 << 10
+	minHeldBytes = 32 << 10
+)
 
 // Writer hides values in the output of a program. It passes on whole lines, because one write may end inside a value.
 type Writer struct {
@@ -76,9 +165,12 @@ type Writer struct {
 	held   []byte
 }
 
-// NewWriter returns a writer that hides these values.
-func NewWriter(to io.Writer, values []string) *Writer {
+// NewWriter returns a writer that hides these values, except for what the readers need.
+func NewWriter(to io.Writer, values []string, readers []Reader) *Writer {
 	w := &Writer{to: to}
+	for _, r := range readers {
+		w.values.preserve(r)
+	}
 	for _, value := range values {
 		w.values.Add(value)
 	}
@@ -89,7 +181,12 @@ func (w *Writer) Write(p []byte) (int, error) {
 	w.held = append(w.held, p...)
 	end := bytes.LastIndexByte(w.held, '\n') + 1
 	if len(w.held)-end > maxHeldBytes {
-		end = len(w.held)
+		end = len(w.held) - minHeldBytes
+		for _, s := range w.values.find(string(w.held)) {
+			if s.start < end && end < s.end {
+				end = s.end
+			}
+		}
 	}
 	return len(p), w.pass(end)
 }

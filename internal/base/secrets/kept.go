@@ -67,8 +67,11 @@ func ForgetKept() {
 	if len(kept.lastRun) == before {
 		return
 	}
-	resolved.hidden = Values{}
+	resolved.hidden = Values{readers: resolved.hidden.readers}
 	values := slices.AppendSeq(slices.Collect(maps.Values(resolved.values)), maps.Keys(kept.lastRun))
+	for _, s := range resolved.unnamed {
+		values = append(values, s.Value)
+	}
 	slices.Sort(values)
 	for _, value := range values {
 		resolved.hidden.Add(value)

@@ -6,20 +6,26 @@ import "reflect"
 // what it changes and shares the rest. Strings of a named type, such as verdicts, are constants and remain. The data
 // must have no cycle.
 func Rewrite[T any](data T, replace func(string) string) T {
-	return RewriteExcept(data, replace, nil)
+	return rewriter{replace: replace}.apply(data)
 }
 
-// RewriteExcept is like [Rewrite], but leaves the fields for which keeps returns true.
-func RewriteExcept[T any](data T, replace func(string) string, keeps func(reflect.StructField) bool) T {
-	if changed := (rewriter{replace, keeps}).rewrite(reflect.ValueOf(data)); changed.IsValid() {
-		return changed.Interface().(T)
-	}
-	return data
+// RewriteTexts is like [Rewrite], but leaves the fields with the tag mask:"-". That tag is for names, paths and
+// patterns that are read again: a password such as "postgres" must not change the name of a test, and a password such
+// as "leader" must not change the role of a node.
+func RewriteTexts[T any](data T, replace func(string) string) T {
+	return rewriter{replace: replace, keepsNames: true}.apply(data)
 }
 
 type rewriter struct {
-	replace func(string) string
-	keeps   func(reflect.StructField) bool // may be nil
+	replace    func(string) string
+	keepsNames bool
+}
+
+func (r rewriter) apply[T any](data T) T {
+	if changed := r.rewrite(reflect.ValueOf(data)); changed.IsValid() {
+		return changed.Interface().(T)
+	}
+	return data
 }
 
 // rewrite returns the changed copy of v, or the zero Value if nothing in it changes.
@@ -41,7 +47,7 @@ func (r rewriter) rewrite(v reflect.Value) (copied reflect.Value) {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if !v.Field(i).CanInterface() || r.keeps != nil && r.keeps(v.Type().Field(i)) {
+			if !v.Field(i).CanInterface() || r.keepsNames && v.Type().Field(i).Tag.Get("mask") == "-" {
 				continue
 			}
 			if changed := r.rewrite(v.Field(i)); changed.IsValid() {
@@ -87,10 +93,10 @@ func copyOnce(copied, v reflect.Value) reflect.Value {
 	return copied
 }
 
-// HideIn returns a copy of data in which the values of all resolved secrets are replaced by [Redacted].
+// HideIn returns a copy of data in whose texts the secrets are hidden. See [RewriteTexts].
 func HideIn[T any](data T) T {
-	if !InUse() {
+	if !HidesAny() {
 		return data
 	}
-	return Rewrite(data, Hide)
+	return RewriteTexts(data, Hide)
 }

@@ -2,9 +2,9 @@
 // stands for an environment variable of the checker, and secret(file:PATH) for the content of a file.
 //
 // Plans and system files keep their references, so they can be saved and repeated. [Resolve] reads the values before a
-// run, [Expand] inserts them into what is sent to a node, and [Hide] removes them from what comes back. The values
-// belong to the process, like the environment and the files that they come from, so that every writer can hide them.
-// All functions may be called concurrently.
+// run, [Expand] inserts them into what is sent to a node, and [Hide] removes them from what comes back. [Adopt] makes a
+// reference for a secret that was given in clear text. The values belong to the process, like the environment and the
+// files that they come from, so that every writer can hide them. All functions may be called concurrently.
 package secrets
 
 import (
@@ -29,15 +29,17 @@ var reference = lazy.Compile(`secret\((\w+):([^()\n]*)\)`)
 
 var resolved = struct {
 	sync.RWMutex
-	values map[string]string // by reference
-	files  map[string]string // by absolute path; a pipe can be read only once
-	kept   keptValues
-	hidden Values // of values and kept
+	values  map[string]string // by reference
+	files   map[string]string // by absolute path; a pipe can be read only once
+	kept    keptValues
+	unnamed []Secret
+	hidden  Values // of values, kept and unnamed
 }{values: make(map[string]string), files: make(map[string]string)}
 
-// Resolve reads the secrets that the strings in data name. A relative path begins at dir. The error names the first
+// Resolve reads the secrets that the strings in data name. A relative path begins at dir. The error names each
 // reference without a value.
-func Resolve(dir string, data any) (err error) {
+func Resolve(dir string, data any) error {
+	var missing []string
 	resolved.Lock()
 	defer resolved.Unlock()
 	Rewrite(data, func(text string) string {
@@ -46,13 +48,17 @@ func Resolve(dir string, data any) (err error) {
 			if readErr == nil {
 				resolved.values[found[0]] = value
 				resolved.hidden.Add(value)
-			} else if err == nil {
-				err = fmt.Errorf("%s: %w", found[0], readErr)
+			} else {
+				missing = append(missing, fmt.Sprintf("%s: %v", found[0], readErr))
 			}
 		}
 		return text
 	})
-	return err
+	if len(missing) == 0 {
+		return nil
+	}
+	slices.Sort(missing)
+	return errors.New(strings.Join(slices.Compact(missing), "; "))
 }
 
 // Add hides a value that the process has made itself, such as a private key. No reference stands for it. A name has
@@ -69,7 +75,7 @@ func Add(name, value string) {
 func read(dir, source, name string) (value string, err error) {
 	switch source {
 	case "env":
-		if value = os.Getenv(name); value == "" {
+		if value = Getenv(name); value == "" {
 			return "", fmt.Errorf("the environment variable %s is not set, or empty", name)
 		}
 		return value, nil
@@ -94,8 +100,10 @@ func variableOf(source, name string) string {
 	if source == "env" {
 		return name
 	}
-	return "_CAPSIZE_SECRET_" + unusual.ReplaceAllString(filepath.Base(name), "_")
+	return filePrefix + unusual.ReplaceAllString(filepath.Base(name), "_")
 }
+
+const filePrefix = "_CAPSIZE_SECRET_"
 
 var unusual = lazy.Compile(`\W`)
 
@@ -179,7 +187,7 @@ func Expand(text string) string {
 	})
 }
 
-// Hide replaces the values of all resolved secrets by [Redacted].
+// Hide replaces the values of all secrets by [Redacted], as [Values.Hide] does.
 func Hide(text string) string {
 	resolved.RLock()
 	defer resolved.RUnlock()
@@ -191,6 +199,13 @@ func InUse() bool {
 	resolved.RLock()
 	defer resolved.RUnlock()
 	return len(resolved.values) > 0 || resolved.kept.areExpected
+}
+
+// HidesAny reports whether [Hide] can change a text.
+func HidesAny() bool {
+	resolved.RLock()
+	defer resolved.RUnlock()
+	return !resolved.hidden.isEmpty()
 }
 
 // All returns the values of all resolved secrets, sorted, for an agent that keeps them out of a log. It omits those of

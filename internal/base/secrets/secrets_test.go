@@ -115,7 +115,7 @@ func TestRewriteCopiesWhatItChanges(t *testing.T) {
 
 func TestAWriterHidesAValueThatArrivesInPieces(t *testing.T) {
 	var log strings.Builder
-	w := NewWriter(&log, []string{"swordfish"})
+	w := NewWriter(&log, []string{"swordfish"}, nil)
 	for _, piece := range []string{"a sword", "fish\nb swordfi", "sh"} {
 		if _, err := w.Write([]byte(piece)); err != nil {
 			t.Fatal(err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/handover"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -86,6 +87,7 @@ func (a *Agent) start(args []string) (*process, error) {
 	defer func() { _ = theirs.Close() }() // the child has its own copy
 	p := &process{sender: sender}
 	command := exec.Command(program, append([]string{self.Argument(programs.Agent), agent.SharedCommand}, args...)...)
+	command.Env = mask.Inheritable() // The agent passes its environment on to the nodes.
 	command.Stdin = theirs
 	command.Stderr = &p.stderr
 	command.WaitDelay = clusters.KillLimit

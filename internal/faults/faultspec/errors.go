@@ -9,6 +9,9 @@ var injectedError = lazy.Compile(`(?i)input/output error|\bi/o error|no space le
 	`|out of memory|resource temporarily unavailable|\b(EIO|ENOSPC|EROFS|EDQUOT|EMFILE|ENOMEM|EAGAIN)\b` +
 	`|\b(err(no)?|os error)\W{1,3}(5|11|12|24|28|30|122)\b`)
 
+// InjectedErrorPattern returns the regular expression of [NamesInjectedError].
+func InjectedErrorPattern() string { return injectedError.String() }
+
 // NamesInjectedError reports whether the output of a program mentions an error of the operating system that an injected
 // fault can cause.
 func NamesInjectedError(text string) bool { return injectedError.MatchString(text) }

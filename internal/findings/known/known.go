@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // Entry selects the findings that belong to one known bug.
@@ -107,7 +109,7 @@ func (e Entry) Matches(kind, text string) bool {
 	if e.Kind != kind && e.Kind != Any && (!IsCrash(e.Kind) || !IsCrash(kind)) {
 		return false
 	}
-	matches, _ := regexp.MatchString("(?m)"+e.Match, text) // Validate has checked the pattern.
+	matches, _ := regexp.MatchString("(?m)"+secrets.HiddenPattern(e.Match), text) // Validate has checked the pattern.
 	return matches
 }
 

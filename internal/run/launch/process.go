@@ -9,9 +9,13 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -41,14 +45,42 @@ func Prepare(
 	process.MarkRestarts = cmp.Or(can.RoleLine, can.VoteLine, can.ApplyLine) != nil
 	process = secrets.Rewrite(process, secrets.Expand)
 	process.Secrets = append(secrets.All(), process.Secrets...)
+	if secrets.HidesAny() || secrets.InUse() {
+		readers := secrets.Preserve(readersOf(p, can, process.KeepLines)...)
+		if len(process.Secrets) > 0 {
+			process.Readers = lists.Map(readers, func(r secrets.Reader) clusters.LogReader { return clusters.LogReader(r) })
+		}
+	}
 	return process
+}
+
+// readersOf returns the patterns that must read the same from a line after its secrets are hidden.
+func readersOf(p *probe.Plan, can *systems.Capabilities, kept []clusters.LogRule) []secrets.Reader {
+	readers := []secrets.Reader{secrets.ReaderOf(p.LogPattern), secrets.ReaderOf(p.LogIgnore)}
+	for _, rule := range kept {
+		readers = append(readers, secrets.Reader{Pattern: rule.Pattern, Words: rule.Words})
+	}
+	for _, line := range []*regexp.Regexp{can.LeaderLine, can.RoleLine, can.VoteLine, can.ApplyLine, can.JoinErrors} {
+		if line != nil {
+			readers = append(readers, secrets.Reader{Pattern: line.String(), HasFields: line != can.JoinErrors})
+		}
+	}
+	for _, entry := range p.Known {
+		readers = append(readers, secrets.ReaderOf(entry.Match), secrets.Reader{Pattern: entry.Log})
+	}
+	vocabulary := append(crashes.Vocabulary(), answers.Lost.String(), answers.NotLeader.String(),
+		faultspec.InjectedErrorPattern())
+	for _, pattern := range lists.Filter(vocabulary, secrets.MayNeed) {
+		readers = append(readers, secrets.Reader{Pattern: pattern})
+	}
+	return readers
 }
 
 // linesToKeep selects the lines that the checkers and the triggers of the schedule need from a log that is cut.
 func linesToKeep(p *probe.Plan, can *systems.Capabilities, steps []schedule.Step) (rules []clusters.LogRule) {
 	compile := func(text string) *regexp.Regexp {
 		// The plan has been validated, so a pattern is either empty or correct.
-		if pattern, err := regexp.Compile(text); err == nil && text != "" {
+		if pattern, err := regexp.Compile(secrets.HiddenPattern(text)); err == nil && text != "" {
 			return pattern
 		}
 		return nil

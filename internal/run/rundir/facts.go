@@ -82,7 +82,7 @@ type Facts struct {
 	// Changed describes the changed lines of a working copy that the evidence of the failure names.
 	Changed []string `json:"changed,omitempty"`
 	// Promises are what the run has demanded of its system. Runs of earlier releases do not have them.
-	Promises *Promises `json:"promises,omitempty"`
+	Promises *Promises `json:"promises,omitempty" mask:"-"`
 	// GoTest is set if the nodes ran inside the process of a Go test, as in package simulation.
 	GoTest *GoTest `json:"goTest,omitempty"`
 	// Program is set if the nodes were an unchanged program in virtual time.

@@ -3,6 +3,7 @@ package simulated
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -46,7 +47,9 @@ func (l *Log) Begin(process clusters.Process) (err error) {
 // Print adds a line, and returns it without secrets.
 func (l *Log) Print(line string) string {
 	defer l.mu.Lock().Unlock()
-	line = secrets.Hide(line)
+	if secrets.HidesAny() { // Without its end, a line of one word would be taken for a name.
+		line = strings.TrimSuffix(secrets.Hide(line+"\n"), "\n")
+	}
 	if l.process != nil {
 		l.line = append(append(l.line[:0], line...), '\n')
 		// This writer never fails.

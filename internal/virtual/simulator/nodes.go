@@ -216,7 +216,7 @@ func (t *test) start(name string, process clusters.Process) {
 	if t.system.Can.Starting != nil {
 		t.system.Can.Starting(name)
 	}
-	n.env = slices.Concat(os.Environ(), []string{"PWD=" + dir}, process.Env)
+	n.env = slices.Concat(t.inherited, []string{"PWD=" + dir}, process.Env)
 	t.recording.ProcessStarts(name)
 	n.host.Start(kernel.Command{
 		Args: process.Argv, Env: n.withAssertions(), Dir: dir,

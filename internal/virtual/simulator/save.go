@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/launch"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // save writes the history, and completes the files of the nodes. It saves all that it can.
@@ -48,7 +49,7 @@ func (t *test) hideKeptSecrets() error {
 		entries, err := os.ReadDir(dir)
 		problems = append(problems, err)
 		for _, entry := range entries {
-			if end := filepath.Ext(entry.Name()); entry.Type().IsRegular() && end != ".zst" && end != ".gz" {
+			if entry.Type().IsRegular() && rundir.MayHaveSecrets(entry.Name()) {
 				problems = append(problems, secrets.HideInFile(filepath.Join(dir, entry.Name())))
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
@@ -44,6 +45,9 @@ type test struct {
 	virtual.Job
 	variables int
 	main      func()
+
+	// inherited is the part of this process's environment that the nodes get.
+	inherited []string
 
 	described *virtual.System
 	system    probe.System
@@ -109,15 +113,14 @@ func (t *test) prepare() error {
 
 // loadSystem makes the adapter and the workload.
 func (t *test) loadSystem() (err error) {
-	secrets.ForgetKept() // of the test before; after thousands of tests they would slow down each line of a log
-	secrets.UseFiles(t.SecretFiles)
-	if err := secrets.Resolve("", t.NodeEnv); err != nil {
+	if err := t.resolveSecrets(); err != nil {
 		return err
 	}
 	t.described, err = t.describe()
 	if err != nil {
 		return err
 	}
+	t.inherited = mask.Inheritable()
 	groups := t.described.Groups
 	t.Load.Placement = load.NewPlacement(groups, t.Pace.Seed, t.Workload, t.Load.Keys)
 	workload, err := load.Workloads[t.Workload](t.Load)
@@ -131,6 +134,15 @@ func (t *test) loadSystem() (err error) {
 	return nil
 }
 
+// resolveSecrets reads the secrets of the plan. Those of a system file are read with it.
+func (t *test) resolveSecrets() error {
+	secrets.ForgetKept() // of the test before; after thousands of tests they would slow down each line of a log
+	secrets.UseFiles(t.SecretFiles)
+	secrets.UseAdopted(t.AdoptedSecrets)
+	mask.LearnEnvironment()
+	return secrets.Resolve("", []any{t.NodeEnv, t.Setup, t.LogPattern, t.LogIgnore, t.Known})
+}
+
 // describe returns the system of the job's file, or else that of the linked adapter.
 func (t *test) describe() (*virtual.System, error) {
 	if t.System == "" {
@@ -140,6 +152,10 @@ func (t *test) describe() (*virtual.System, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := secrets.Resolve(spec.Directory, spec); err != nil {
+		return nil, err
+	}
+	secrets.Preserve(secrets.ReaderOf(spec.Expected))
 	if err := spec.Set(t.Setup.Settings); err != nil {
 		return nil, err
 	}

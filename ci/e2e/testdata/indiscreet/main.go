@@ -1,14 +1,17 @@
-// Command indiscreet is a store of one node that repeats its secrets wherever it can: in its log, in its errors, and in
-// the panic with which it ends after some requests.
+// Command indiscreet is a store of one node that repeats its secrets wherever it can: in its log, its errors, its data
+// and the panic with which it ends after some requests.
 package main
 
 import (
+	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
 	"log"
 	"net/http"
+	"net/url"
 	"os"
+	"strings"
 	"sync"
 )
 
@@ -16,11 +19,25 @@ func main() {
 	listen := flag.String("listen", "", "address")
 	password := flag.String("password", "", "a secret")
 	flag.Parse()
-	secrets := fmt.Sprint(*password, " ", os.Getenv("FIRST"), " ", os.Getenv("SECOND"), " ", os.Getenv("DB_TOKEN"))
-	if len(os.Getenv("FIRST")) != len("planted-by-name") || len(os.Getenv("SECOND")) != len("planted-in-a-file") {
-		log.Fatal("a reference was not expanded")
+	all := []string{*password, os.Getenv("FIRST"), os.Getenv("SECOND"), os.Getenv("DB_TOKEN")}
+	for _, secret := range all {
+		if !strings.HasPrefix(secret, "planted") {
+			log.Fatal("a reference was not expanded")
+		}
 	}
+	for _, variable := range os.Environ() {
+		if strings.Contains(variable, "CAPSIZE") || strings.HasPrefix(variable, "JOB_") || strings.HasPrefix(variable, "PLANTED=") {
+			log.Fatal("it has inherited ", variable)
+		}
+	}
+	secrets := strings.Join(all, " ")
+	everything := fmt.Sprint(os.Args, os.Environ())
 	log.Print("starting with ", secrets)
+	log.Printf("%+q %s %+q", everything, url.QueryEscape(everything), fmt.Sprintf("%+q", everything))
+	notes, _ := json.Marshal(map[string]string{"note": everything})
+	if err := os.WriteFile("notes.jsonl", notes, 0o644); err != nil {
+		log.Fatal(err)
+	}
 	var mu sync.Mutex
 	values := make(map[string]string)
 	requests := 0
@@ -33,7 +50,8 @@ func main() {
 			fmt.Fprintln(os.Stderr, "panic: login", secrets, "was refused")
 			os.Exit(2)
 		case requests%9 == 0:
-			http.Error(w, "cannot log in with "+secrets, http.StatusInternalServerError)
+			log.Print(r.URL, r.Header)
+			http.Error(w, fmt.Sprint("cannot log in with ", secrets, r.Header["Authorization"], r.URL.RawQuery), http.StatusInternalServerError)
 		case r.Method == http.MethodPut:
 			values[r.URL.Path] = r.FormValue("value")
 		default:

@@ -82,7 +82,8 @@ func keepProgram(input context.Context, spec Spec, send func(report)) error {
 	if err != nil {
 		return err
 	}
-	hiding := secrets.NewWriter(log, spec.Secrets)
+	readers := lists.Map(spec.Readers, func(r clusters.LogReader) secrets.Reader { return secrets.Reader(r) })
+	hiding := secrets.NewWriter(log, spec.Secrets, readers)
 	to := &lockedWriter{to: log}
 	if len(spec.Secrets) > 0 { // only then are incomplete lines held back
 		to.to = hiding

@@ -35,6 +35,7 @@ type Spec struct {
 	Leash     bool   // kill the program when this process ends, even by SIGKILL
 	Keep      []clusters.LogRule
 	Secrets   []string // hidden in the log
+	Readers   []clusters.LogReader
 }
 
 // report is a message of a keeper. The first one has the first process or an error, the last one has Cut, and each of

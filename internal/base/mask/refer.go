@@ -1,0 +1,220 @@
+package mask
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
+)
+
+// Refer replaces the secrets in a plan or a system file by references, whose values [secrets.Adopt] keeps for this
+// process and its children. The text must have no aliases, and is returned as it is if it has no secret.
+//
+// An obvious secret is replaced beside its name. Its value, and that of any other known secret, is also replaced where
+// it stands without a name. But if the file has that value where no reference can stand, as in the name of the system,
+// it is a common word that happens to be a password too, and the other places most likely mean that word.
+func Refer(text []byte) ([]byte, error) {
+	var document yaml.Node
+	if err := yaml.Unmarshal(text, &document); err != nil {
+		return nil, fmt.Errorf("look for secrets: %w", err)
+	}
+	var f file
+	f.collect(&document, "")
+	for _, p := range f.places {
+		f.set(p, p.withNamedSecrets())
+	}
+	for _, s := range secrets.Named() {
+		f.referByValue(s)
+	}
+	for _, p := range f.patterns {
+		f.set(p, secrets.ReferInPattern(p.text()))
+	}
+	for _, p := range f.notes {
+		f.set(p, Text(p.text()))
+	}
+	if !f.hasChanged {
+		return text, nil
+	}
+	return yaml.Marshal(&document)
+}
+
+// The keys of a plan and of a system file, by what their values are.
+var (
+	commandKeys  = []string{"install", "start", "command", "program"}
+	templateKeys = append([]string{"args", "env", "path", "body", "headers"}, commandKeys...)
+	wordKeys     = []string{"build-flags", "node-env", "node-args", "settings"}
+	// The user chooses the keys of these mappings, so they say nothing about their values.
+	openMappings = []string{"headers", "vary", "keep", "parts", "aliases", "packages"}
+	// These patterns are applied as their [secrets.HiddenPattern], and so is match under known.
+	patternKeys = []string{"log-pattern", "log-ignore", "expected-errors"}
+)
+
+// file has the scalars of a document, by what can replace a secret in them.
+type file struct {
+	places   []place // are expanded before they are used
+	patterns []place
+	notes    []place // are only read by people
+	// fixed has all other texts, one in each line.
+	fixed      strings.Builder
+	hasChanged bool
+}
+
+// place is a scalar, which is a child of its parent.
+type place struct {
+	parent *yaml.Node
+	child  int
+	// setting is the name of the setting of which this is one value, or empty.
+	setting    string
+	isTemplate bool
+}
+
+func (p place) text() string { return p.parent.Content[p.child].Value }
+
+func (f *file) set(p place, text string) {
+	if text != p.text() {
+		p.parent.Content[p.child].SetString(text)
+		f.hasChanged = true
+	}
+}
+
+// collect adds the scalars below a node, which is the value of a key or an element of that value.
+func (f *file) collect(node *yaml.Node, key string) {
+	for i, child := range node.Content {
+		p := place{parent: node, child: i}
+		own := key
+		switch {
+		case node.Kind != yaml.MappingNode:
+		case i%2 == 0:
+			own = ""
+		case !slices.Contains(openMappings, key):
+			own = node.Content[i-1].Value
+		}
+		switch {
+		case key == "vary" && child.Kind == yaml.SequenceNode:
+			for at := range child.Content {
+				f.places = append(f.places, place{parent: child, child: at, setting: node.Content[i-1].Value})
+			}
+		case child.Kind != yaml.ScalarNode:
+			f.collect(child, own)
+		case slices.Contains(templateKeys, own) || slices.Contains(wordKeys, own):
+			p.isTemplate = slices.Contains(templateKeys, own)
+			f.places = append(f.places, p)
+			if i == 0 && slices.Contains(commandKeys, own) { // Capsize itself looks at the name of a program.
+				f.fixed.WriteString(child.Value + "\n")
+			}
+		case slices.Contains(patternKeys, own) || key == "known" && own == "match":
+			f.patterns = append(f.patterns, p)
+		case key == "known" && own == "note":
+			f.notes = append(f.notes, p)
+		default:
+			f.fixed.WriteString(child.Value + "\n")
+		}
+	}
+}
+
+var (
+	action = lazy.Compile(`(?s)\{\{.*?\}\}`)
+	// literal matches a string in an action.
+	literal = lazy.Compile("\"(?:[^\"\\\\]|\\\\.)*\"|`[^`]*`")
+)
+
+// hole stands for an action while the rest of a template is searched.
+const hole = "{{}}"
+
+// replace applies outside to the text of a place, in which each action of a template is a [hole], and inside to each
+// string in these actions.
+func (p place) replace(outside, inside func(string) string) string {
+	template := p.text()
+	if !p.isTemplate {
+		return outside(template)
+	}
+	actions := action.FindAllString(template, -1)
+	return action.ReplaceAllStringFunc(outside(action.ReplaceAllString(template, hole)), func(string) string {
+		next := actions[0]
+		actions = actions[1:]
+		return literal.ReplaceAllStringFunc(next, func(quoted string) string {
+			if strings.Contains(quoted, `\`) { // A reference would stand for the text with its escapes.
+				return quoted
+			}
+			return quoted[:1] + inside(quoted[1:len(quoted)-1]) + quoted[:1]
+		})
+	})
+}
+
+// withNamedSecrets returns the text of a place, with a reference for each obvious secret.
+func (p place) withNamedSecrets() string {
+	adopt := func(name, value string) string {
+		constant, _, varies := strings.Cut(value, hole)
+		if varies && (len(constant) < secrets.MinDistinctBytes || !secretName.MatchString(name)) {
+			return value // It is an ID or a key with a prefix.
+		}
+		return secrets.Adopt(variableFor(name), constant) + value[len(constant):]
+	}
+	inText := func(text string) string { return replaceInText(text, true, adopt) }
+	if text := p.text(); p.setting != "" {
+		if secretName.MatchString(p.setting) && isSecretValue(p.setting, text, true) {
+			return adopt(p.setting, text)
+		}
+		return inText(text)
+	}
+	return p.replace(func(text string) string {
+		return replaceInScalar(p.parent, p.child, text, adopt)
+	}, inText)
+}
+
+// referByValue replaces a secret in the places that have it without a name.
+func (f *file) referByValue(s secrets.Secret) {
+	if len(s.Value) < secrets.MinDistinctBytes || strings.Contains(f.fixed.String(), s.Value) && isCommon(s.Value) {
+		return
+	}
+	var values secrets.Values
+	values.Add(s.Value)
+	replace := func(text string) string {
+		return values.Replace(text, func(start, end int) string {
+			found := text[start:end]
+			mayBeHole := strings.ContainsAny(found, "{}") && strings.Contains(text, hole)
+			if mayBeHole || secrets.IsOrdinary(found) && !standsAlone(text, start, end) {
+				return found
+			}
+			return secrets.Adopt(s.Name, found)
+		})
+	}
+	for _, p := range f.places {
+		f.set(p, p.replace(replace, replace))
+	}
+}
+
+// commonName matches a name such as my-store or etcd3.
+var commonName = lazy.Compile(`^[a-z][a-z_-]*\d?$`)
+
+func isCommon(value string) bool { return secrets.IsOrdinary(value) || commonName.MatchString(value) }
+
+// standsAlone reports whether a part of a text is a whole argument or a whole value.
+func standsAlone(text string, start, end int) bool {
+	return (start == 0 || strings.ContainsAny(text[start-1:start], " \t\n\"'=:")) &&
+		(end == len(text) || strings.ContainsAny(text[end:end+1], " \t\n\"'@&,;"))
+}
+
+var notInVariable = lazy.Compile(`[^A-Za-z0-9_]+`)
+
+// variableFor returns the name of the environment variable that stands for a secret with a name.
+func variableFor(name string) string {
+	switch strings.ToLower(name) {
+	case strings.ToLower(nameInURL):
+		return "URL_PASSWORD"
+	case "--user":
+		return "USER_PASSWORD"
+	case "bearer":
+		return "BEARER_TOKEN"
+	}
+	variable := strings.Trim(notInVariable.ReplaceAllString(strings.ToUpper(name), "_"), "_")
+	// The checker rejects unknown variables with its prefix, and every shell sets PWD.
+	if isOwn(variable) || variable == "PWD" || variable == "" || variable[0] <= '9' {
+		return "SECRET_" + variable
+	}
+	return variable
+}
