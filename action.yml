@@ -45,7 +45,7 @@ runs:
         { echo "::error::The repository of Capsize has no tag, branch or commit with the name in the input ref"; exit 64; }
       printf '%s\n' "source=$source" "commit=$commit" "bin=$RUNNER_TEMP/capsize-$commit" >> "$GITHUB_OUTPUT"
 
-  - uses: actions/cache/restore@v5
+  - uses: actions/cache/restore@v6
     id: cache
     with:
       path: ${{ steps.fetch.outputs.bin }}
@@ -64,7 +64,7 @@ runs:
       CGO_ENABLED=0 GOTOOLCHAIN=auto GOWORK=off GOFLAGS='' go build -trimpath -o "$BIN/checker" ./cmd/checker
 
   # Saved now, because a job that finds a bug saves no cache at its end.
-  - uses: actions/cache/save@v5
+  - uses: actions/cache/save@v6
     if: steps.cache.outputs.cache-hit != 'true'
     with:
       path: ${{ steps.fetch.outputs.bin }}
@@ -73,7 +73,7 @@ runs:
   # The records of earlier nights. GitHub offers those of this branch, or else of the target or the default branch.
   # A prefix ends with a slash, which no name of an artifact has, so it does not match a longer name. The second prefix
   # is that of the generated nightly job, whose record the other commands read. A night continues only from its own.
-  - uses: actions/cache/restore@v5
+  - uses: actions/cache/restore@v6
     with:
       path: capsize-runs/nightly/*/nightly.json
       key: capsize-nights-${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
@@ -120,14 +120,14 @@ runs:
       sudo --preserve-env="$(compgen -e | paste -s -d , -)" env "${restored[@]}" "${checker[@]}"
 
   # Also after a failure or a timeout, but never for a pull request, whose code the next night does not test.
-  - uses: actions/cache/save@v5
+  - uses: actions/cache/save@v6
     if: always() && inputs.command == 'nightly' && github.base_ref == ''
     with:
       path: capsize-runs/nightly/*/nightly.json
       key: capsize-nights-${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
 
   # Without the directories of the nodes, which have secrets in clear text if the checker was killed.
-  - uses: actions/upload-artifact@v6
+  - uses: actions/upload-artifact@v7
     if: always()
     with:
       name: ${{ inputs.artifact }}
