@@ -26,7 +26,8 @@ func main() {
 		}
 	}
 	for _, variable := range os.Environ() {
-		if strings.Contains(variable, "CAPSIZE") || strings.HasPrefix(variable, "JOB_") || strings.HasPrefix(variable, "PLANTED=") {
+		name, _, _ := strings.Cut(variable, "=")
+		if strings.Contains(name, "CAPSIZE") || name == "JOB_TOKEN" || name == "PLANTED" {
 			log.Fatal("it has inherited ", variable)
 		}
 	}
@@ -51,7 +52,8 @@ func main() {
 			os.Exit(2)
 		case requests%9 == 0:
 			log.Print(r.URL, r.Header)
-			http.Error(w, fmt.Sprint("cannot log in with ", secrets, r.Header["Authorization"], r.URL.RawQuery), http.StatusInternalServerError)
+			sent := fmt.Sprint(r.Header["Authorization"], r.URL.RawQuery)
+			http.Error(w, "cannot log in with "+secrets+sent, http.StatusInternalServerError)
 		case r.Method == http.MethodPut:
 			values[r.URL.Path] = r.FormValue("value")
 		default:
