@@ -13,6 +13,8 @@ type FaultEffect struct {
 	// Rejoins: the nodes leave the cluster and join it again without their data, which may take longer than the fault
 	// is active.
 	Rejoins bool
+	// Removes is true if the nodes are no members from when the fault has taken effect until its healing begins.
+	Removes bool
 	// SlowsStorage: what a process stores may be delayed while the process still answers.
 	SlowsStorage bool
 	// Spreads: the fault may keep other nodes than its own from serving, even while its own are down or cut off.

@@ -128,7 +128,7 @@ var Effects = histories.FaultEffects{
 	"packet":    {Links: true},
 	"partition": {Links: true, TakesLeader: true},
 	"pause":     {Process: histories.ProcessPaused, TakesLeader: true, Silences: true},
-	"remove":    {Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
+	"remove":    {Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true, Removes: true},
 }
 
 // Reports records the status of a node in one of its groups.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
@@ -14,6 +15,11 @@ import (
 //
 // That is an undisturbed quorum: its members are affected by no fault, all reach each other, and no other node can send
 // them anything. For them the cluster is one without faults, some of whose nodes are down.
+//
+// A node that a fault has removed from the cluster no longer counts for the size of a quorum, once an update
+// has succeeded that was sent after the removal. Before that the others may not know that the removal is committed, and
+// a Raft that changes its members only then would still need the old majority. That update has told a node of every new
+// majority. After a restart it takes another update, because a node need not store its commit index.
 //
 // A node that never campaigns does not count for it, because that node may refuse every vote for its newer log.
 //
@@ -40,6 +46,13 @@ type quorums struct {
 	// mixed has the nodes on which several faults were active at once: a paused process that is killed is not paused
 	// after its restart. Their state is unknown until all these faults are healed.
 	mixed map[string]bool
+
+	// isOneGroup is false if the success of an update says nothing about the Raft groups that other operations need.
+	isOneGroup bool
+	// removedSince has for each removed node the time from which a successful update confirms its removal.
+	removedSince map[string]time.Duration
+	// gone has the nodes whose removal is confirmed.
+	gone map[string]bool
 }
 
 // serving is a quorum that must serve.
@@ -62,7 +75,7 @@ func newQuorums(run *check.Run, copies int, partial bool) *quorums {
 	return &quorums{
 		nodes: run.Nodes, effects: run.Faults, traits: run.Traits, copies: min(copies, len(run.Nodes)), partial: partial,
 		faults: make(map[int]*histories.Event), silent: make(map[string]bool), mixed: make(map[string]bool),
-		down: make(map[string]bool),
+		down: make(map[string]bool), removedSince: make(map[string]time.Duration), gone: make(map[string]bool),
 	}
 }
 
@@ -81,8 +94,10 @@ func (q *quorums) note(e *histories.Event) bool {
 			q.faults[e.Fault.ID] = e
 		}
 		q.mix()
+		q.noteRemovals(e)
 	case check.IsExit(e):
 		q.silent[e.Node] = true
+		q.doubtRemovals(e.Time)
 	case e.Process == histories.Observer && e.Status != nil:
 		q.down[e.Node] = !e.Status.Up
 		if !e.Status.Up || !q.silent[e.Node] {
@@ -93,6 +108,44 @@ func (q *quorums) note(e *histories.Event) bool {
 		return false
 	}
 	return true
+}
+
+// noteRemovals updates the removed nodes after an event of a fault.
+func (q *quorums) noteRemovals(e *histories.Event) {
+	f := e.Fault
+	effect := q.effects.Of(f.Name)
+	if effect.Process == histories.ProcessEnded && f.Phase != histories.Inject && f.Phase != histories.TookEffect {
+		// The nodes of the fault may have started again.
+		q.doubtRemovals(e.Time)
+	}
+	isRemoval := effect.Removes && f.Phase == histories.TookEffect && q.isOneGroup
+	for _, node := range f.Nodes {
+		if isRemoval && slices.Contains(q.nodes, node) {
+			q.removedSince[node] = e.Time
+		} else if effect.Rejoins {
+			delete(q.removedSince, node)
+			delete(q.gone, node)
+		}
+	}
+}
+
+// doubtRemovals lets all removals wait for another update.
+func (q *quorums) doubtRemovals(at time.Duration) {
+	clear(q.gone)
+	for node := range q.removedSince {
+		q.removedSince[node] = at
+	}
+}
+
+// noteUpdate takes an update that has succeeded, and reports whether it has confirmed a removal.
+func (q *quorums) noteUpdate(sent time.Duration) (hasConfirmed bool) {
+	for node, since := range q.removedSince {
+		if sent > since && !q.gone[node] {
+			q.gone[node] = true
+			hasConfirmed = true
+		}
+	}
+	return hasConfirmed
 }
 
 // noteJoining notes the nodes that a healed fault has added while another fault kept them down.
@@ -207,8 +260,11 @@ func (q *quorums) sever(c *condition, links []string, certain bool) {
 	}
 }
 
-// isQuorum reports whether a number of nodes has a majority of the copies, whichever nodes hold them.
-func (q *quorums) isQuorum(members int) bool { return 2*(len(q.nodes)-members) < q.copies }
+// isQuorum reports whether a number of nodes has a majority of the copies, whichever nodes hold them. Each
+// removed node may have held one.
+func (q *quorums) isQuorum(members int) bool {
+	return 2*(len(q.nodes)-len(q.gone)-members) < q.copies-len(q.gone)
+}
 
 // sendersTo returns the nodes whose messages may reach a node, itself included.
 func (q *quorums) sendersTo(node string, c *condition) []string {

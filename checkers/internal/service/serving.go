@@ -55,18 +55,24 @@ func (s *QuorumServes) Check(_ context.Context, run *check.Run) check.Result {
 			_, fewest := split.Voters(name)
 			copies = min(copies, cmp.Or(fewest, copies))
 		}
-		return s.check(own, copies, group != "")
+		return s.check(own, copies, group != "", len(groups) <= 1)
 	})
 }
 
-// check judges one group. If it is one of several, the clients may leave it alone for a long time.
-func (s *QuorumServes) check(run *check.Run, copies int, sparse bool) check.Result {
+// check judges the operations of one group, or those that may need any group. If there are others, the clients may
+// leave the group alone for a long time.
+func (s *QuorumServes) check(run *check.Run, copies int, sparse, isOneGroup bool) check.Result {
 	sent := *run
 	var hasStarts bool // The clients then leave the cluster alone too, while their programs start.
 	sent.History, hasStarts = withoutUnsent(run.History)
-	evidence := s.watch(&sent, copies, &quorumWatch{sparse: sparse || hasStarts})
+	follow := func(watch *quorumWatch) *check.ServingEvidence {
+		quorums := newQuorums(&sent, copies, s.Partial)
+		quorums.isOneGroup = isOneGroup
+		return s.watch(&sent, quorums, watch)
+	}
+	evidence := follow(&quorumWatch{sparse: sparse || hasStarts})
 	if len(evidence.Silent) == 0 && evidence.Longest > s.Bound {
-		evidence.Silent = s.watch(&sent, copies, &quorumWatch{sparse: true, updates: true}).Silent
+		evidence.Silent = follow(&quorumWatch{sparse: true, updates: true}).Silent
 	}
 	for i := range evidence.Silent {
 		silence := &evidence.Silent[i]
@@ -79,17 +85,17 @@ func (s *QuorumServes) check(run *check.Run, copies int, sparse bool) check.Resu
 	}
 	// A stalled disk is the reason for the skip if the promise would have let a fault last long enough.
 	sent.Traits.Survives = append(slices.Clone(run.Traits.Survives), traits.StalledDisk)
-	if evidence.Longest <= s.Bound && s.watch(&sent, copies, new(quorumWatch)).Longest > s.Bound {
+	if evidence.Longest <= s.Bound && follow(new(quorumWatch)).Longest > s.Bound {
 		return check.Skipped(check.NeedStalledDisk, "Raft does not demand service while a disk is stalled", evidence)
 	}
 	return result
 }
 
 // watch passes the history to a new watch, and returns its evidence.
-func (s *QuorumServes) watch(run *check.Run, copies int, watch *quorumWatch) *check.ServingEvidence {
+func (s *QuorumServes) watch(run *check.Run, quorums *quorums, watch *quorumWatch) *check.ServingEvidence {
 	watch.evidence = &check.ServingEvidence{Bound: s.Bound}
 	losses := check.Losses(run.History)
-	quorums := newQuorums(run, copies, s.Partial)
+	var operations histories.Pairing
 	for i := range run.History {
 		e := &run.History[i]
 		isFinalRead := e.Process >= 0 && e.Final
@@ -104,6 +110,12 @@ func (s *QuorumServes) watch(run *check.Run, copies int, watch *quorumWatch) *ch
 				watch.begin(quorums.serving(), e.Time)
 			}
 			watch.operation(e)
+			invoke := operations.Add(e)
+			isUpdate := invoke != nil && e.Type == histories.OK && histories.IsUpdate(invoke.F, invoke.Value)
+			// A quorum that already had to serve keeps its time.
+			if isUpdate && quorums.noteUpdate(invoke.Time) && watch.quorum.members == nil {
+				watch.begin(quorums.serving(), e.Time)
+			}
 		case quorums.note(e) && watch.began:
 			watch.begin(quorums.serving(), e.Time)
 		}

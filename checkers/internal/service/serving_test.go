@@ -104,6 +104,54 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 	}
 }
 
+// Two of five nodes are removed, and n3 is killed at the second 5, which leaves n1 and n2.
+func TestRemovedNodesDoNotCountForAQuorumOnceAnUpdateHasConfirmedThat(t *testing.T) {
+	update := func(o *checktest.Outage, from, to float64) {
+		o.At(from, histories.Event{Process: 9000, Type: histories.Invoke, F: "write", Node: "n1"})
+		o.At(to, histories.Event{Process: 9000, Type: histories.OK, F: "write", Node: "n1"})
+	}
+	for name, c := range map[string]struct {
+		fault   string
+		happens func(o *checktest.Outage)
+		quorum  bool
+	}{
+		"an update follows":             {"remove", func(o *checktest.Outage) { update(o, 3, 3.1) }, true},
+		"no update follows":             {"remove", func(*checktest.Outage) {}, false},
+		"the update was sent before":    {"remove", func(o *checktest.Outage) { update(o, 2, 3.1) }, false},
+		"the two nodes are only killed": {"kill", func(o *checktest.Outage) { update(o, 3, 3.1) }, false},
+		"one is being added again": {"remove", func(o *checktest.Outage) {
+			update(o, 3, 3.1)
+			o.Phase(4, 2, histories.Heal, "remove", "", "n4")
+			o.Injects(4.5, 5, "partition", "n4>n1 n4>n2 n1>n4 n2>n4", "n4")
+		}, false},
+		"a voter has restarted since the update": {"remove", func(o *checktest.Outage) {
+			update(o, 3, 3.1)
+			o.Injects(3.5, 4, "kill", "", "n2")
+			o.Phase(4, 4, histories.Healed, "kill", "", "n2")
+		}, false},
+	} {
+		for _, serves := range []bool{false, true} {
+			o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3", "n4", "n5"}}
+			o.Clients(0, 1, o.Nodes...)
+			o.Injects(1, 1, c.fault, "", "n5")
+			o.Injects(2, 2, c.fault, "", "n4")
+			c.happens(o)
+			o.Injects(5, 3, "kill", "", "n3")
+			want := check.Invalid
+			if serves {
+				o.Clients(6, 30, "n1", "n2")
+				want = check.Valid
+			} else {
+				o.Clients(6, 30)
+			}
+			result, _ := judged(o, t, &QuorumServes{Bound: 10 * time.Second})
+			if c.quorum && (result.Verdict != want || result.Skipped()) || !c.quorum && !serves && !result.Skipped() {
+				t.Errorf("%s, and they serve (%t): %s: %s", name, serves, result.Verdict, result.Summary)
+			}
+		}
+	}
+}
+
 func TestTheOthersMustServeBesideAStalledDiskOnlyIfThatIsPromised(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind     string

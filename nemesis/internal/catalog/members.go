@@ -45,7 +45,9 @@ type removeMember struct{}
 func (removeMember) About() About {
 	return About{
 		Name: "remove", Group: members,
-		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true},
+		Effect: histories.FaultEffect{
+			Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Silences: true, Removes: true,
+		},
 		Meaning: "removes the node from the cluster and ends its process. At the end the node joins without data, first " +
 			"as a learner if the system has them, and becomes a voter again",
 		Params: []schedule.Param{minVoters, giveUpAfter},
@@ -70,7 +72,7 @@ type removeRunning struct{ removeMember }
 func (removeRunning) About() About {
 	return About{
 		Name: "remove-running", Group: members,
-		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
+		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true, Removes: true},
 		Meaning: "removes the node from the cluster, and leaves its process running with its old data, so that it still " +
 			"gets requests and sends messages. At the end it is killed, and joins as after the fault remove",
 		Params: []schedule.Param{minVoters, giveUpAfter},
