@@ -184,7 +184,7 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 func (c claims) readLog(ctx context.Context, run *check.Run, node string, l *Leaders) error {
 	path := run.Logs[node]
 	var generation uint64
-	return check.EachWholeLine(run, ctx, path, func(number int, text string) {
+	return eachLine(ctx, run, path, []*regexp.Regexp{l.LogLine, l.RoleLine}, func(number int, text string) {
 		if next, begins := loglines.ParseGeneration(text); begins {
 			generation = next
 		} else if r, leads, _ := loglines.ParseRole(l.LogLine, l.RoleLine, text); leads {

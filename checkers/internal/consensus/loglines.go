@@ -1,9 +1,11 @@
 package consensus
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/checkers/internal/judging"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
@@ -117,7 +120,7 @@ func readRecords(
 		restarts := 0
 		var generation uint64
 		file := filepath.Base(run.Logs[node])
-		err := check.EachWholeLine(run, ctx, run.Logs[node], func(line int, text string) {
+		err := eachLine(ctx, run, run.Logs[node], []*regexp.Regexp{pattern}, func(line int, text string) {
 			if strings.HasSuffix(text, loglines.Restart) {
 				restarts++
 			} else if next, begins := loglines.ParseGeneration(text); begins {
@@ -131,6 +134,34 @@ func readRecords(
 		}
 	}
 	return all, unread
+}
+
+const (
+	// virtualLineSize is the length beyond which a simulated process may have its line divided.
+	virtualLineSize = 64 << 10
+	// releasedLineSize is the length at which earlier releases have cut the lines of a large log.
+	releasedLineSize = 4096
+)
+
+// eachLine calls do with the lines of a log. It leaves out a line that may have been cut within a value of the
+// patterns, and then returns an error, because that value can neither accuse a node nor clear it.
+func eachLine(ctx context.Context, run *check.Run, path string, patterns []*regexp.Regexp, do func(int, string)) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	isLarge := info.Size() > logfile.HeadSize
+	var cut error
+	err = check.EachWholeLine(run, ctx, path, func(number int, text string) {
+		mayBeCut := run.Virtual && len(text) > virtualLineSize || isLarge && len(text) == releasedLineSize
+		if !mayBeCut || !loglines.EndsWithValue(text, patterns...) {
+			do(number, text)
+		} else if cut == nil {
+			cut = fmt.Errorf("line %d of %s is so long that the value at its end may be incomplete; log a shorter value, "+
+				"or let the pattern match some text after it", number, filepath.Base(path))
+		}
+	})
+	return cmp.Or(err, cut)
 }
 
 // slot is what must have only one value.

@@ -1,11 +1,12 @@
 // Package loglines extracts facts from the lines that a system logs. It reads roles, votes and applied entries with the
-// regular expressions of the system file, where a nil expression matches no line. It rejects a value that may have been
-// cut off, because half of a term or a digest could accuse a correct node. Lines about snapshots are recognized by
-// common words instead, so what a [SnapshotLine] reports is only a guess.
+// regular expressions of the system file, where a nil expression matches no line. Half of a term or a digest could
+// accuse a correct node, so a caller whose line may be incomplete must ask [EndsWithValue] first. Lines about snapshots
+// are recognized by common words instead, so what a [SnapshotLine] reports is only a guess.
 package loglines
 
 import (
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,13 +42,26 @@ func ParseGeneration(line string) (generation uint64, ok bool) {
 	return generation, err == nil
 }
 
-// A line with one of these lengths may have been cut, so that a value at its end may be incomplete. An agent divides
-// the lines from maxLine on when it follows a log, and earlier releases have cut those of a large log at
-// releasedMaxLine.
-const (
-	maxLine         = 64_000
-	releasedMaxLine = 4096
-)
+// FollowedSize is the length from which an agent divides a line when it follows a log. The log itself has the whole
+// line.
+const FollowedSize = 64_000
+
+// EndsWithValue reports whether one of some patterns captures the end of a line. A pattern may be nil.
+func EndsWithValue(line string, patterns ...*regexp.Regexp) bool {
+	line = strings.TrimSuffix(line, "\r")
+	return slices.ContainsFunc(patterns, func(pattern *regexp.Regexp) bool {
+		if pattern == nil {
+			return false
+		}
+		match := pattern.FindStringSubmatchIndex(line)
+		for i := 2; i < len(match); i += 2 {
+			if match[i] < len(line) && match[i+1] == len(line) {
+				return true
+			}
+		}
+		return false
+	})
+}
 
 // Record holds the values that an expression has captured in a line.
 type Record struct {
@@ -94,8 +108,6 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 		case from == to || name == "":
 			// An empty group is skipped, because another alternative of the pattern may have a group with the same
 			// name.
-		case to == len(line) && (len(line) >= maxLine || len(line) == releasedMaxLine):
-			return r, false
 		case name == number:
 			digits = strings.TrimSpace(line[from:to])
 		case name == value:

@@ -16,16 +16,15 @@ func TestRolesAreReadAsSystemsSpellThem(t *testing.T) {
 		Record
 		leads, ok bool
 	}{
-		"n1 won term 7":                              {Record{"", 7, ""}, true, true},
-		"is StateLeader in 3\r":                      {Record{"", 3, "StateLeader"}, true, true},
-		"shard a is RAFT_LEADER in 3":                {Record{"a", 3, "RAFT_LEADER"}, true, true},
-		"term 4: leader":                             {Record{"", 4, "leader"}, true, true},
-		"term 4: preleader":                          {Record{"", 4, "preleader"}, false, true},
-		"won term 7 " + strings.Repeat("x", maxLine): {Record{"", 7, ""}, true, true},
-		strings.Repeat("x", 9000) + "won term 7":     {Record{"", 7, ""}, true, true},
-		strings.Repeat("x", maxLine) + "won term 1":  {},
-		"n1 won term 1" + Restart:                    {},
-		"won term 99999999999999999999":              {},
+		"n1 won term 7":                                   {Record{"", 7, ""}, true, true},
+		"is StateLeader in 3\r":                           {Record{"", 3, "StateLeader"}, true, true},
+		"shard a is RAFT_LEADER in 3":                     {Record{"a", 3, "RAFT_LEADER"}, true, true},
+		"term 4: leader":                                  {Record{"", 4, "leader"}, true, true},
+		"term 4: preleader":                               {Record{"", 4, "preleader"}, false, true},
+		"won term 7 " + strings.Repeat("x", FollowedSize): {Record{"", 7, ""}, true, true},
+		strings.Repeat("x", 9000) + "won term 7":          {Record{"", 7, ""}, true, true},
+		"n1 won term 1" + Restart:                         {},
+		"won term 99999999999999999999":                   {},
 	} {
 		got, leads, ok := ParseRole(leaderLine, roleLine, line)
 		if ok != want.ok || leads != want.leads || ok && got != want.Record {

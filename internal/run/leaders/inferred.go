@@ -48,7 +48,7 @@ func (l *Inferred) Answered(node string, began time.Time) {
 // order with those of other nodes. Later the latest line counts, because a system without a disk forgets its terms.
 func (l *Inferred) ReadLine(can *systems.Capabilities, node, line string, old bool) {
 	record, leads, ok := loglines.ParseRole(can.LeaderLine, can.RoleLine, line)
-	if !ok {
+	if !ok || len(line) >= loglines.FollowedSize && loglines.EndsWithValue(line, can.LeaderLine, can.RoleLine) {
 		return
 	}
 	l.mu.Lock()
