@@ -14,7 +14,7 @@ import (
 )
 
 // watchChecker checks the results of watches as package watches describes, that no watch of a healthy cluster stays
-// behind an acknowledged write, and that reads return only what was written.
+// behind an acknowledged write, that reads return only what was written, and that the final reads miss no write.
 type watchChecker struct {
 	within time.Duration // see [WatchOptions]
 }
@@ -44,6 +44,7 @@ func (c *watchChecker) Check(_ context.Context, run *checkers.Run) checkers.Resu
 		log.Check()
 	}
 	checkReads(found, operations)
+	checkFinalReads(found, operations)
 	checkDeletes(found, operations)
 	result := found.Result()
 	if result.Verdict == checkers.Invalid {
