@@ -304,7 +304,7 @@
 - check: internal/run/checks/onecluster.demandJoined
   shows: The empty node did not catch up in time.
   phrases: [the node NODE started empty and does not join the cluster]
-- check: internal/run/checks/preload.demandSamples
+- check: internal/run/checks/preload.demandAll
   shows: A read of a preloaded key failed, or returned another value.
   phrases: [a preloaded value is lost or damaged on NODE, a preloaded value cannot be read from NODE]
 - check: internal/run/checks/recreate.verify

@@ -17,12 +17,15 @@ import (
 
 // Probes returns the checkers for the [histories.Probed] events of a history, such as "writes-after-healing",
 // "membership" and "progress", each only if it has any. If the history has a demand that this build does not know, a
-// further checker names it, and is unknown.
+// further checker names it, and is unknown. Another one does the same for what a check has left unchecked.
 func Probes(events []histories.Event) []check.Checker {
 	names := lists.Filter(demands.Checkers(), func(name string) bool { return name != demands.Emergencies })
 	all := probesIn(events, names...)
 	if len(undeclaredDemands{}.keysIn(events)) > 0 {
 		all = append(all, undeclaredDemands{})
+	}
+	if len(completeness{}.gapsIn(events)) > 0 {
+		all = append(all, completeness{})
 	}
 	return all
 }
@@ -74,6 +77,26 @@ func (u undeclaredDemands) Check(_ context.Context, run *check.Run) check.Result
 		Summary: "this build cannot judge the demand " + lists.And(u.keysIn(run.History)) +
 			", because it has no declaration of it; check the run with the build that has recorded it",
 	}
+}
+
+// completeness is the checker of a run in which a check could not do all that it should. Such a gap is no sign of a
+// bug, so unlike a guess it leaves only this run unknown, and not a whole search.
+type completeness struct{}
+
+func (completeness) Name() string { return demands.Completeness }
+
+func (completeness) gapsIn(events []histories.Event) (gaps []string) {
+	for i := range events {
+		e := &events[i]
+		if e.Process == histories.Observer && e.F == demands.Unchecked && !slices.Contains(gaps, e.Error) {
+			gaps = append(gaps, e.Error)
+		}
+	}
+	return gaps
+}
+
+func (c completeness) Check(_ context.Context, run *check.Run) check.Result {
+	return check.Result{Verdict: check.Unknown, Summary: strings.Join(c.gapsIn(run.History), "; ")}
 }
 
 // probes is the name of a checker that judges what the harness has demanded of the cluster outside of the workload.

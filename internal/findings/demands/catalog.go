@@ -182,7 +182,7 @@ var catalog = []Demand{
 		Key:     "preload-kept",
 		Checker: Preload,
 		Class:   Safety,
-		Met:     "a sample of the preloaded values was intact on NODE",
+		Met:     "the preloaded values that were read were intact on NODE",
 		Unmet:   "a preloaded value is lost or damaged on NODE",
 	},
 	// internal/run/checks/preload

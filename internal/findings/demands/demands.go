@@ -23,6 +23,10 @@ type Demand struct {
 	Excuses Scope
 }
 
+// Unchecked is the field F of an event with which a check says, in the field Error, what it has left out. The checker
+// named Completeness then keeps the run from being valid.
+const Unchecked, Completeness = "unchecked", "completeness"
+
 // Class says how a demand can fail. Its values are those of checkers.Class.
 type Class string
 

@@ -10,8 +10,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,6 +40,7 @@ type Loop struct {
 	// RemovesDuplicates is true if the system applies each request ID once, so that a change may be repeated.
 	RemovesDuplicates bool
 
+	invoked   atomic.Int64 // invoked counts the operations other than final reads.
 	paused    atomic.Bool
 	pauses    atomic.Int64 // that have ended
 	operating atomic.Int64 // threads between [thread.enter] and the completion of their operation
@@ -107,65 +106,6 @@ func (l *Loop) FinalReads() []workloads.Op {
 	return l.Generator.Final()
 }
 
-// StartReads starts reads on every node. They end when each is answered, or with ctx.
-func (l *Loop) StartReads(ctx context.Context, ops []workloads.Op) *clock.Group {
-	return l.StartReadsOn(ctx, l.Nodes, ops)
-}
-
-// StartReadsOn is like [Loop.StartReads] for some of the nodes.
-func (l *Loop) StartReadsOn(ctx context.Context, nodes []string, ops []workloads.Op) *clock.Group {
-	readers := clock.NewGroup(ctx, l.Clock)
-	for _, node := range nodes {
-		t := &thread{Loop: l, home: node, pinned: true, process: l.newProcess()}
-		readers.Go(func(ctx context.Context) error { return t.readAll(ctx, ops) })
-	}
-	return readers
-}
-
-// StartUnorderedReads is like [Loop.StartReads] with other reads for each node. One without an answer is repeated after
-// the others, so that a key which cannot be read does not keep them from being read.
-func (l *Loop) StartUnorderedReads(ctx context.Context, byNode map[string][]workloads.Op) *clock.Group {
-	readers := clock.NewGroup(ctx, l.Clock)
-	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		t := &thread{Loop: l, home: node, pinned: true, unordered: true, process: l.newProcess()}
-		readers.Go(func(ctx context.Context) error { return t.readAll(ctx, byNode[node]) })
-	}
-	return readers
-}
-
-// readAll performs reads until each is answered or ctx ends. A read without an answer is repeated as a new operation.
-// The liveness checker uses the first answer of each node.
-func (t *thread) readAll(ctx context.Context, ops []workloads.Op) error {
-	ops = slices.Clone(ops) // the watches of each node advance by themselves
-	return t.run(ctx, func() (op workloads.Op, more bool) {
-		if len(ops) == 0 || ctx.Err() != nil {
-			return op, false
-		}
-		return ops[0], true
-	}, func(done histories.Operation) {
-		answered := ops[0].IsAnswered(done)
-		if ops[0].Until > 0 {
-			answered = t.advance(ctx, &ops[0], done)
-		}
-		if answered {
-			ops = ops[1:]
-		} else if t.unordered && done.Type != histories.OK {
-			ops = append(ops[1:], ops[0])
-		}
-	})
-}
-
-// advance lets a final watch continue after an answer, and reports whether it has reached its revision.
-func (t *thread) advance(ctx context.Context, op *workloads.Op, done histories.Operation) bool {
-	after, _ := op.Value.Int()
-	position := max(after, done.WatchedUpTo())
-	if position == after && done.Type == histories.OK { // a node may answer at once that it has nothing
-		clock.Sleep(ctx, t.Clock, DefaultBackoff.Max)
-	}
-	op.Value = histories.Int(position)
-	return position >= op.Until
-}
-
 // complete passes a completion to the generator and wakes the threads that wait for one.
 func (l *Loop) complete(done histories.Operation) {
 	l.mu.Lock()
@@ -188,10 +128,9 @@ func (l *Loop) newProcess() int {
 // thread performs one operation after the other.
 type thread struct {
 	*Loop
-	home      string
-	pinned    bool
-	unordered bool // see [Loop.StartUnorderedReads]
-	process   int
+	home    string
+	pinned  bool
+	process int
 
 	watched    bool  // it has performed a watch
 	lastPauses int64 // Loop.pauses before its last operation
@@ -277,6 +216,8 @@ func (t *thread) perform(ctx context.Context, client Client, node string, op wor
 	timeout := t.OpTimeout
 	if op.Final {
 		timeout = max(timeout, t.MinFinalTimeout)
+	} else {
+		t.invoked.Add(1)
 	}
 	invoked := t.invoke(t.process, node, op)
 	invoked.send(context.Background(), client, timeout)

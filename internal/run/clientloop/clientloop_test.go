@@ -41,8 +41,7 @@ func (s *scripted) read(t *testing.T, reads int) (err error) {
 			return e
 		}}
 		loop.Open = func(string, bool) Client { s.opened++; return s }
-		reader := &thread{Loop: loop, home: "n1", pinned: true, process: loop.newProcess()}
-		err = reader.readAll(t.Context(), make([]workloads.Op, reads))
+		_, err = loop.StartReadsOn(t.Context(), []string{"n1"}, make([]workloads.Op, reads)).Await(t.Context())
 	})
 	return err
 }

@@ -43,3 +43,29 @@ func TestAFinalWatchContinuesUntilItsRevisionOrTheLimit(t *testing.T) {
 		})
 	}
 }
+
+// endlessQueue always has another element.
+type endlessQueue struct{ slowClient }
+
+func (endlessQueue) Perform(context.Context, workloads.Op) Answer {
+	time.Sleep(time.Second)
+	return Answer{Reply: histories.Reply{Value: histories.Int(1)}}
+}
+
+func TestADrainMakesProgressOnlyWithAsManyElementsAsThereWereOperations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		loop := &Loop{Clock: clock.Goroutines{Origin: time.Now()}, OpTimeout: time.Minute}
+		loop.Open = func(string, bool) Client { return endlessQueue{} }
+		loop.Record = func(e histories.Event) histories.Event { return e }
+		loop.invoked.Store(30)
+		drain := []workloads.Op{{F: "dequeue", Final: true, Drains: true}}
+		reading := loop.StartShares(t.Context(), SameShares([]string{"n1"}, drain), func() func() bool {
+			began := time.Now()
+			return func() bool { return time.Since(began) >= 5*time.Second }
+		})
+		_, err := reading.Await(t.Context())
+		if err != nil || reading.Steps() != 30 || len(reading.Left()["n1"]) != 1 {
+			t.Errorf("it has made %d steps, and left %v: %v", reading.Steps(), reading.Left(), err)
+		}
+	})
+}

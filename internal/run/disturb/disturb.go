@@ -143,7 +143,7 @@ func (s *Session) TakeAway(ctx context.Context, how Absence, nodes ...string) bo
 	for _, node := range nodes {
 		// The node counts as absent even after an error, so that the fault is undone in any case.
 		s.absent[node] = how
-		if !s.Continues(ctx, s.setAbsent(ctx, node, how, true)) {
+		if !s.continuesAfterFault(ctx, s.setAbsent(ctx, node, how, true)) {
 			return false
 		}
 	}
@@ -158,7 +158,7 @@ func (s *Session) BringBack(ctx context.Context, nodes ...string) bool {
 		delete(s.absent, node)
 		errs = append(errs, s.setAbsent(ctx, node, how, false))
 	}
-	return s.Continues(ctx, errors.Join(errs...))
+	return s.continuesAfterFault(ctx, errors.Join(errs...))
 }
 
 // BringAllBack ends every absence.
@@ -198,8 +198,17 @@ func (s *Session) RestartAll(ctx context.Context) bool {
 	return s.DemandWrite(ctx, writeRestarted, "", situation) && s.DemandIdleCatchUp(ctx, situation, s.Nodes...)
 }
 
-// Continues reports whether the session can continue after a step of the harness has returned err. If
-// that error has an excuse, it is set aside.
+// continuesAfterFault is like [Session.Continues] for the error of a fault. The system has no part in that failure, so
+// nothing allows that the remaining checks are left out.
+func (s *Session) continuesAfterFault(ctx context.Context, err error) bool {
+	if err != nil && ctx.Err() == nil {
+		s.LeaveUnchecked("a fault of the checks after healing has failed: %v", err)
+	}
+	return err == nil && s.MayProbe(ctx)
+}
+
+// Continues reports whether the session can continue after a request to the system has returned err. If that error has
+// an excuse, it is set aside. Any other error is the refusal of something that the system has not promised.
 func (s *Session) Continues(ctx context.Context, err error) bool {
 	if ctx.Err() == nil {
 		s.SetAsideUndecided(err)

@@ -138,6 +138,21 @@ func (s *Session) AllVote(ctx context.Context) bool {
 	})
 }
 
+// NeedAllToVote is like [Session.AllVote] for a check that is left out otherwise, as a clause says. The run is then not
+// valid, unless the followers never list the members, which no key of a system file promises.
+func (s *Session) NeedAllToVote(ctx context.Context, omission string) bool {
+	switch {
+	case s.AllVote(ctx):
+		return true
+	case ctx.Err() != nil:
+	case s.Members.DoesAnyFollowerList(ctx, s.Nodes):
+		s.LeaveUnchecked("%s, because not every node is known to vote", omission)
+	default:
+		s.Note("%s, because only the leader lists the members", omission)
+	}
+	return false
+}
+
 // awaitLists waits until each node that is present lists the wanted members outside of a joint configuration. It
 // reports whether that happened in time.
 func (s *Session) awaitLists(ctx context.Context, isWanted func([]clusters.Member) bool) bool {

@@ -28,23 +28,44 @@ type sighting struct {
 }
 
 // find looks for a value in the answer to a read, outside of the fields that the read ignores.
-func find(read requests.Request, answer requests.Answer, value int64) (found sighting) {
+func find(read requests.Request, answer requests.Answer, value int64) sighting {
+	return newIndex(read, answer).find(value)
+}
+
+// index counts the numbers in the answer to a read, so that looking for many values takes only one pass.
+type index struct {
+	// plain has the numbers of the whole answer, unless the read ignores fields.
+	plain numbers
+	// inFields returns the numbers in the decoded fields. It parses the answer only if a value needs that.
+	inFields func() numbers
+}
+
+func newIndex(read requests.Request, answer requests.Answer) index {
 	if !answer.Found {
-		return found
+		return index{inFields: func() numbers { return nil }}
 	}
+	plain := make(numbers)
 	if len(read.Ignore) == 0 {
-		found.add(string(answer.Data), value)
+		plain.add(string(answer.Data))
 	}
-	if found.copies > 0 {
-		return found
-	}
+	var inFields numbers
+	return index{plain: plain, inFields: func() numbers {
+		if inFields == nil {
+			inFields = numbersInFields(read, answer)
+		}
+		return inFields
+	}}
+}
+
+func numbersInFields(read requests.Request, answer requests.Answer) numbers {
+	found := make(numbers)
 	document, _ := jsondiff.Parse(answer.Data)
 	jsondiff.HasText(document, func(path jsondiff.Path, text string) bool {
 		if !slices.ContainsFunc(read.Ignore, path.IsWithin) {
 			// The bytes before an error are enough, so it does not matter whether the text is padded.
 			decoded, _ := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
-			found.add(text, value)
-			found.add(string(decoded), value)
+			found.add(text)
+			found.add(string(decoded))
 		}
 		// Every text must be counted.
 		return false
@@ -52,15 +73,33 @@ func find(read requests.Request, answer requests.Answer, value int64) (found sig
 	return found
 }
 
-// add counts the multiples of a value in a text, unless they are a part of a longer number.
-func (s *sighting) add(text string, value int64) {
+func (x index) find(value int64) sighting {
+	if found := x.plain.find(value); found.copies > 0 {
+		return found
+	}
+	return x.inFields().find(value)
+}
+
+// numbers says how often each number occurs.
+type numbers map[int64]int
+
+// add counts the numbers in a text, but not their parts.
+func (n numbers) add(text string) {
 	for digits := range strings.FieldsFuncSeq(text, func(r rune) bool { return r < '0' || r > '9' }) {
-		number, err := strconv.ParseInt(digits, 10, 64)
-		if err == nil && digits[0] != '0' && number%value == 0 && number/value <= maxMultiple {
-			s.copies++
-			s.multiple = max(s.multiple, int(number/value))
+		if number, err := strconv.ParseInt(digits, 10, 64); err == nil && digits[0] != '0' {
+			n[number]++
 		}
 	}
+}
+
+func (n numbers) find(value int64) (found sighting) {
+	for factor := 1; factor <= maxMultiple; factor++ {
+		if copies := n[value*int64(factor)]; copies > 0 {
+			found.copies += copies
+			found.multiple = factor
+		}
+	}
+	return found
 }
 
 var (

@@ -44,11 +44,7 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 	found := find(p.Read, answer, n.Value())
 	switch {
 	case err == nil && found.copies > 0 && (p.Echo == nil || p.Present.Fits(answer) && !p.isEcho(answer)):
-		p.Ledger.noteRead(n, func(r *Record) {
-			r.IsMissing = false
-			r.Multiple = max(r.Multiple, found.multiple)
-			r.Listed = max(r.Listed, 1+max(0, found.copies-p.Copies))
-		})
+		p.noteShown(n, found)
 		return Shown, nil
 	case p.isEcho(answer), fitsAny(p.Absent, answer),
 		err == nil && len(p.Absent) == 0 && answers.IsNotFound(answer.Status):
@@ -58,6 +54,47 @@ func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sigh
 		p.Ledger.noteRead(n, func(r *Record) { r.UnclearAnswer = quote(answer) })
 	}
 	return Unclear, err
+}
+
+func (p *Pair) noteShown(n Number, found sighting) {
+	p.Ledger.noteRead(n, func(r *Record) {
+		r.IsMissing = false
+		r.Multiple = max(r.Multiple, found.multiple)
+		r.Listed = max(r.Listed, 1+max(0, found.copies-p.Copies))
+	})
+}
+
+// HasOneAnswer reports whether the read is the same request for all registers, as one for a whole list is.
+func (p *Pair) HasOneAnswer() bool {
+	return p.SharedKey != "" || !p.Read.UsesKey && len(p.Read.Needs) == 0
+}
+
+// LookAtAll reads all registers of a pair with [Pair.HasOneAnswer] in one request, and returns a function that says
+// what the answer has seen of each. Asking for each would take a time that grows with the square of their number. The
+// function is nil unless the answer has the newest value, which proves that it is not only about the sample.
+func (p *Pair) LookAtAll(ctx context.Context, client requests.Client, newest Number) (func(Number) Sight, error) {
+	answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(p.Sample), 0)
+	if err != nil || p.Present.reportsError(answer) || p.Present.mentionsError(answer) {
+		return nil, err
+	}
+	all := newIndex(p.Read, answer)
+	if all.find(newest.Value()).copies == 0 {
+		return nil, nil
+	}
+	fitsAbsent := fitsAny(p.Absent, answer)
+	quoted := quote(answer)
+	return func(n Number) Sight {
+		switch found := all.find(n.Value()); {
+		case found.copies > 0:
+			p.noteShown(n, found)
+			return Shown
+		case fitsAbsent:
+			p.Ledger.noteRead(n, func(r *Record) { r.IsMissing = true })
+			return Missing
+		}
+		p.Ledger.noteRead(n, func(r *Record) { r.UnclearAnswer = quoted })
+		return Unclear
+	}, nil
 }
 
 func (p *Pair) isEcho(answer requests.Answer) bool { return p.Echo != nil && p.Echo.Fits(answer) }

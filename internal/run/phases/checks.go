@@ -43,9 +43,9 @@ func (r *Run) checks() []check {
 		section(env.MayProbe,
 			step(r.groups.DemandWrites),
 			step(r.recreate.AfterHealing),
-			step(r.preload.Read),
-			step(r.groups.DemandLeaders),
 		),
+		step(r.preload.Read),
+		section(env.MayProbe, step(r.groups.DemandLeaders)),
 		states.Check{Env: env}.Run,
 
 		// From here on the checks write. If that changes a key of the workload, the old keys must be read first.

@@ -73,12 +73,15 @@ func (r *Run) startPolling(ctx context.Context) (stop func()) {
 			r.Env.Statuses.Close()
 		}
 		if err := lastError.Load(); err != nil && !slices.ContainsFunc(r.Env.Nodes, r.Env.Observer.WasUp) {
-			r.Env.Note("no node has reported its status: %s", probe.ShortText(*err))
+			r.Env.LeaveUnchecked("no node has reported its status: %v", *err)
 		}
 	}
 }
 
 // watchStatus passes the statuses of a node to the observer until ctx ends.
+//
+// No interval could show every status that a node has had, so the checkers claim only that the statuses which it has
+// reported agree with Raft, and they judge each of these. What was acknowledged is checked by the reads instead.
 func (r *Run) watchStatus(ctx context.Context, node string, lastError *atomic.Pointer[error]) {
 	for more := true; more; more = r.Env.Sleep(ctx, r.Env.Statuses.Interval) {
 		status, err := r.Env.Statuses.Poll(ctx, node)

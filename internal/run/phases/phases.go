@@ -65,7 +65,7 @@ type Cluster interface {
 // ErrNotHealed means that the nemesis did not return.
 var ErrNotHealed = errors.New("the nemesis did not heal its faults in time")
 
-// BrokenLimit is how long the final reads or a restart may take in a [probe.Broken] cluster.
+// BrokenLimit is how long a final read or a restart may take in a [probe.Broken] cluster.
 const BrokenLimit = time.Second
 
 // Run connects the parts of one run. It has a field for a check only if that check also acts before the faults are
@@ -237,8 +237,8 @@ func (r *Run) healAndCheck(ctx context.Context) error {
 	return r.finalReads.Err
 }
 
-// knownCauseLimit is how long the final reads may take after the cause of a known bug has ended the test. It is short,
-// because the node that has met the cause may never answer.
+// knownCauseLimit is how long a node may leave the final reads unanswered after the cause of a known bug has ended the
+// test. It is short, because the node that has met the cause may never answer.
 const knownCauseLimit = 5 * time.Second
 
 // readAfterKnownCause performs the final reads on the nodes that still answer, so that the known bug does not hide a
@@ -248,7 +248,9 @@ func (r *Run) readAfterKnownCause(ctx context.Context, healed bool) error {
 		return nil
 	}
 	r.Env.Recovery = probe.Recovery{Healed: true, Limit: min(r.Env.RecoveryLimit, knownCauseLimit)}
-	r.finalReads.Run(ctx)
+	if r.finalReads.Run(ctx) {
+		r.oldKeys.Run(ctx)
+	}
 	return r.finalReads.Err
 }
 

@@ -103,7 +103,7 @@ func TestTheCauseOfAKnownBugDoesNotHideALostWrite(t *testing.T) {
 		c.Env.Known = known.List{{Kind: known.Outage, Cause: "bug"}}
 		r := New(blindConfig(c), faultless{c})
 		time.AfterFunc(causeAt, func() { r.Logged("n3", "[capsize: the cause of the open bug bug ends the test]", false, 0) })
-		if err := r.Test(ctx); err != nil || c.History.Elapsed() > 2*knownCauseLimit {
+		if err := r.Test(ctx); err != nil || c.History.Elapsed() > 3*knownCauseLimit {
 			t.Errorf("the test has ended after %s: %v", c.History.Elapsed(), err)
 		}
 	}, map[string]probetest.Case{

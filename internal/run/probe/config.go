@@ -60,7 +60,8 @@ type Plan struct {
 	Backoff         clientloop.Backoff
 	// ReadyLimit is how long a started node may take to serve, and a Raft group to accept its first write.
 	ReadyLimit time.Duration
-	// RecoveryLimit is how long the final reads may take, and how long the states may take to agree.
+	// RecoveryLimit is how long a node may make no progress with its final reads, and how long the states may take to
+	// agree.
 	RecoveryLimit time.Duration
 	// Convergence is the time after which the final reads are repeated. If it is 0, they are not repeated.
 	Convergence time.Duration

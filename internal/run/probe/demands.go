@@ -187,8 +187,8 @@ func (d *Demands) Write(ctx context.Context, demand demands.Demand, subject stri
 	}
 	of := Subject{Node: subject, Since: d.env.History.Elapsed()}
 	err := d.env.Requests.DemandWrite(ctx, nodes, d.env.DemandLimit())
-	if errors.Is(err, ErrUndecided) && ctx.Err() == nil {
-		d.env.Note("it is unknown whether the healed cluster accepts writes: %s", ShortText(err))
+	if errors.Is(err, errors.ErrUnsupported) {
+		d.env.Note("no write was demanded of the healed cluster, because its clients support none: %s", ShortText(err))
 	}
 	return d.RecordForQuorum(ctx, demand, of, err)
 }
@@ -209,6 +209,8 @@ func (d *Demands) WriteWithout(ctx context.Context, demand demands.Demand, subje
 		d.env.Record(evidence.Request(evidence.ReturnRequested, node))
 		err = errors.Join(err, d.env.Cluster.SetPaused(ctx, node, false))
 	}
-	d.env.NoteError(ctx, "the probes of the nodes ended at "+subject, err)
+	if err != nil && ctx.Err() == nil {
+		d.env.LeaveUnchecked("the probes of the nodes ended at %s: %v", subject, err)
+	}
 	return met && err == nil
 }

@@ -13,6 +13,7 @@ package probe
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/activity"
@@ -94,7 +96,7 @@ type Env struct {
 type Recovery struct {
 	// Healed is true if no fault is left.
 	Healed bool
-	// Limit is how long the final reads may take, and how long the states may take to agree.
+	// Limit is how long a node may make no progress with its final reads, and how long the states may take to agree.
 	Limit time.Duration
 	// ReadsAnswered is true if every node has answered its final reads in time.
 	ReadsAnswered bool
@@ -160,6 +162,20 @@ func (e *Env) AskControl(guess grounds.Excuse, subject, detail, question string)
 	return o.ID()
 }
 
+// LeaveUnchecked records that a check has left something out, so that the run is at best unknown. It does nothing if
+// the run cannot be valid anyway. If the cause of the gap may be a bug of the system, set a guess aside instead.
+func (e *Env) LeaveUnchecked(format string, args ...any) {
+	if e.MayBeValid() {
+		text := ShortText(fmt.Errorf(format, args...))
+		e.Record(histories.Event{F: demands.Unchecked, Since: e.History.Elapsed(), Error: text})
+	}
+}
+
+// MayBeValid reports whether neither a violation nor an unmet demand has ruled out a valid verdict so far.
+func (e *Env) MayBeValid() bool {
+	return e.Cluster.Condition() == NoViolationYet && !e.Demands.AnyUnmet()
+}
+
 // NoteError adds an error to the notes of the report. It does nothing if err is nil, or if ctx has ended, because the
 // interruption has then probably caused the error.
 func (e *Env) NoteError(ctx context.Context, text string, err error) {
@@ -216,6 +232,37 @@ func (e *Env) Await(ctx context.Context, timeout time.Duration, f func(context.C
 	limited, cancel := e.Clock.WithTimeout(ctx, timeout)
 	defer cancel()
 	returned, err := clock.Start(limited, e.Clock, f).Await(limited)
+	return errorOfWait(ctx, returned, err)
+}
+
+// AwaitSteps is like [Env.Await] for work whose length is unknown. It goes on waiting for as long as f calls step
+// within each timeout.
+func (e *Env) AwaitSteps(
+	ctx context.Context, timeout time.Duration, f func(ctx context.Context, step func()) error,
+) error {
+	var steps atomic.Int64
+	work := clock.Start(ctx, e.Clock, func(ctx context.Context) error { return f(ctx, func() { steps.Add(1) }) })
+	defer work.Stop()
+	returned, err := e.AwaitProgress(ctx, work, timeout, steps.Load)
+	return errorOfWait(ctx, returned, err)
+}
+
+// AwaitProgress is like [clock.Group.Await], but also ends after a whole timeout in which a counter has not changed.
+func (e *Env) AwaitProgress(
+	ctx context.Context, work *clock.Group, timeout time.Duration, steps func() int64,
+) (returned bool, err error) {
+	for {
+		before := steps()
+		limited, cancel := e.Clock.WithTimeout(ctx, timeout)
+		returned, err = work.Await(limited)
+		cancel()
+		if returned || ctx.Err() != nil || steps() == before {
+			return returned, err
+		}
+	}
+}
+
+func errorOfWait(ctx context.Context, returned bool, err error) error {
 	switch {
 	case returned:
 		return err
@@ -223,6 +270,15 @@ func (e *Env) Await(ctx context.Context, timeout time.Duration, f func(context.C
 		return ErrUndecided
 	}
 	return ErrStuckClient
+}
+
+// readsPerClient is the number of reads from which it is worth starting another client.
+const readsPerClient = 256
+
+// ClientsFor returns how many clients each of some nodes gets for a number of reads. Together they are about as many as
+// the workload has, so that the reads keep up with what that has written, and do not overload the system.
+func (e *Env) ClientsFor(reads, nodes int) int {
+	return max(1, min(reads/readsPerClient, (e.Clients+nodes-1)/nodes))
 }
 
 // Retry calls try until it succeeds or pause reports false. A try that the end of ctx has cut short explains nothing,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -108,6 +109,8 @@ type Client struct {
 	// Timeout limits the next request.
 	Timeout time.Duration
 	env     *Env
+	// served is the node that has last served a request of [Client.Ask].
+	served string
 }
 
 // ErrNoAnswer means that a request has timed out.
@@ -137,6 +140,7 @@ func (c *Client) Ask(ctx context.Context, node string, request Request) error {
 	err = c.Try(ctx, client.KV, request)
 	switch {
 	case err == nil:
+		c.served = node
 		return nil
 	case ctx.Err() != nil:
 		return ErrUndecided
@@ -275,22 +279,36 @@ func (r Requests) verify(v Value) Request {
 }
 
 // ReadBack reads each value from the first of the nodes that answers, and returns how many were right. It stops at the
-// first wrong or missing answer. A slow system gets fewer reads instead of more time.
-func (r Requests) ReadBack(ctx context.Context, nodes []string, values []Value, limit time.Duration) (int, error) {
-	end := r.env.Clock.Now() + limit
+// first wrong or missing answer. Each value has the whole limit, so a slow system takes longer, but is read completely.
+func (r Requests) ReadBack(
+	ctx context.Context, nodes []string, values iter.Seq[Value], limit time.Duration,
+) (int, error) {
 	var right atomic.Int64
-	err := r.WithClient(ctx, 3*r.env.Timeouts.LongestDemand(limit), func(ctx context.Context, c *Client) error {
-		for i := 0; i < len(values) && r.env.Clock.Now() < end; i++ {
-			if err := c.demandRight(ctx, nodes, limit, r.verify(values[i])); err != nil {
+	timeout := r.env.Convergence + 3*r.env.Timeouts.LongestDemand(limit)
+	err := r.env.AwaitSteps(ctx, timeout, func(ctx context.Context, step func()) error {
+		c := r.NewClient()
+		defer c.Close()
+		order := nodes
+		for value := range values {
+			if err := c.demandRight(ctx, order, limit, r.verify(value)); err != nil {
 				return err
 			}
-			right.Add(1)
+			// A node that declines can cost a pause each time, so the one that has served is asked first for a while.
+			order = nodes
+			count := right.Add(1)
+			if first := slices.Index(nodes, c.served); first > 0 && count%returnAfter != 0 {
+				order = slices.Concat(nodes[first:], nodes[:first])
+			}
+			step()
 			r.env.Activity.Note()
 		}
 		return nil
 	})
 	return int(right.Load()), err
 }
+
+// returnAfter is the number of values after which [Requests.ReadBack] begins with its first node again.
+const returnAfter = 64
 
 // demandRight is like [Client.Demand], but no other node can make up for a wrong answer. If the system allows stale
 // reads, a wrong answer counts only when it has lasted until the limit.

@@ -14,7 +14,9 @@ import (
 var ErrUndecided = errors.New("the probe is incomplete")
 
 // ErrNoClient means that a request was never sent, because its client did not start.
-var ErrNoClient = Undecided(grounds.ByFact("unstarted-client"), "a client for a demand did not start", "")
+var ErrNoClient = Undecided(
+	grounds.ByGuess("unstarted-client", "let the client start sooner, or raise --recovery-limit"),
+	"a client for a demand did not start", "")
 
 // ErrStuckClient means that a client has ignored its timeout. The client may be broken, but it may also wait for a node
 // that hangs.

@@ -15,7 +15,7 @@ import (
 func TestAnUndecidedDemandIsJudgedByItsExcuse(t *testing.T) {
 	for want, err := range map[string]error{
 		"nothing": probe.ErrUndecided,
-		"valid a client for a demand did not start":                       probe.ErrNoClient,
+		"unknown a client for a demand did not start":                     probe.ErrNoClient,
 		"valid a node has not caught up in time":                          probe.StillAdvances("n2", 1, 9),
 		"unknown a node of the healed cluster does not answer .*n2: mute": probe.SilentNode("n2", "`state`", errors.New("mute")),
 	} {

@@ -128,7 +128,7 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 // checkersOfTheEnd are unknown if a run lacks its last phases.
 var checkersOfTheEnd = append(demands.Checkers(),
 	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
-	"answers", "pairs",
+	"answers", "pairs", demands.Completeness,
 )
 
 // waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search

@@ -99,6 +99,9 @@ type reply struct{ from, to, term, index uint64 }
 // maxRecords bounds the memory of a recording to about 160 MB.
 const maxRecords = 2_000_000
 
+// IsFull reports whether the recording has ended because of its size.
+func (r *Recording) IsFull() bool { return r != nil && len(r.Records) == maxRecords }
+
 // current is the recording of the test that runs. A simulator runs one test at a time.
 var current *Recording
 

@@ -28,6 +28,11 @@ func (t *test) recordMachines() {
 	if t.LibrarySnapshots > 0 && !t.result.HasMachines {
 		t.note("--library-snapshots had no effect, because it needs a program on hashicorp/raft or dragonboat")
 	}
+	// The results for the invariants and the state machines speak of the whole test, so they need all of its records.
+	if t.recording.IsFull() || t.machines.IsFull() {
+		t.phases.Env.LeaveUnchecked("the test is too long for the records of the Raft library and its state machines; " +
+			"lower --time-limit, --rate or --value-size")
+	}
 	if call, found := evidence.BlockedMachine(t.result.Stacks); found {
 		t.recordMachine(machines.Observation{
 			Key: evidence.MachineBlocked, Time: time.Now(), Text: call.Text, LookAt: call.LookAt,

@@ -61,8 +61,7 @@ func (c Check) Run(ctx context.Context) bool {
 
 // compareAnswers makes all steps in one session.
 func compareAnswers(ctx context.Context, s *disturb.Session) bool {
-	if len(s.Faults) > 0 && !s.AllVote(ctx) {
-		s.Note("the answers were compared without a failover, because not every node is known to vote")
+	if len(s.Faults) > 0 && !s.NeedAllToVote(ctx, "the answers were compared without a failover") {
 		s.Faults = nil
 	}
 	f := &steps{Session: s, client: s.Requests.NewClient()}

@@ -7,13 +7,21 @@ package finalreads
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/run/activity"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/workloads"
+	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 
 // Check performs the final reads.
@@ -21,103 +29,160 @@ type Check struct {
 	*probe.Env
 	// Outdated must observe every operation of the workload.
 	Outdated Outdated
+	// Answered holds the reads of [Check.Run] if every node has answered all of them.
+	Answered []workloads.Op
 	// Err is the failure of the harness that has ended the reads, if there was one.
 	Err error
 }
 
-// Outcome says how a round of reads has ended. A greater value is worse.
-type Outcome int
+// Round says how some reads have ended.
+type Round struct {
+	// Left has the reads that each node did not answer. It lacks the nodes that have answered all.
+	Left map[string][]workloads.Op
+	// IsCanceled is true if a client has not returned, or if the time after an interruption was over.
+	IsCanceled bool
+}
 
-const (
-	// Answered means that every node has answered all reads.
-	Answered Outcome = iota
-	// timedOut means that some node has not.
-	timedOut
-	// abandoned means that a client has not even returned.
-	abandoned
-)
+// IsComplete reports whether every node has answered all reads.
+func (r Round) IsComplete() bool { return len(r.Left) == 0 && !r.IsCanceled }
 
 // Run performs the reads, and reports whether all clients have returned without a failure of the harness.
 func (c *Check) Run(ctx context.Context) bool {
-	outcome, err := c.readAll(ctx, c.Recovery.Limit)
-	if outcome == Answered && err == nil && c.Convergence == 0 {
-		outcome, err = c.RereadOutdated(ctx, c.Loop.FinalReads(), c.Recovery.Limit)
-	}
-	if outcome == abandoned {
-		c.Note("the final reads were canceled before they had finished")
-	}
-	c.Err = err
-	c.Recovery.ReadsAnswered = outcome == Answered
-	return outcome != abandoned && err == nil
-}
-
-// readAll reads on every node that is not lost. If the store promises only to converge, the first round just shows that
-// the nodes have recovered, and a second round follows when they have had the time to converge.
-func (c *Check) readAll(ctx context.Context, limit time.Duration) (Outcome, error) {
-	allowed := 2 * (c.Timeouts.Longest(limit) + c.OpTimeout + probe.ReturnLimit)
-	if c.Convergence > 0 {
-		allowed += c.Convergence + c.Timeouts.Longest(limit) + c.OpTimeout
-	}
-	reading, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, allowed)
-	defer cancel()
-	outcome, err := c.readOnce(reading, limit)
-	if outcome == abandoned || err != nil || c.Convergence == 0 || !c.Sleep(reading, c.Convergence) {
-		return outcome, err
-	}
-	again, err := c.readOnce(reading, limit)
-	return max(outcome, again), err
-}
-
-func (c *Check) readOnce(ctx context.Context, limit time.Duration) (Outcome, error) {
-	began := c.Clock.Now()
-	isOver := c.Timeouts.Begin(limit)
-	limited, cancel := c.Timeouts.WithLimit(ctx, limit)
-	defer cancel()
-	returned, err := c.Loop.StartReads(limited, c.Loop.FinalReads()).Await(ctx)
-	isLate := isOver()
-	if c.AfterFinalReads != nil {
-		c.AfterFinalReads(c.Clock.Now()-began, isLate)
-	}
+	reads := c.Loop.FinalReads()
+	round := c.readEverywhere(ctx, reads)
+	// The checker of liveness accuses a node that answers nothing.
+	isSilent := func(node string) bool { return len(round.Left[node]) == len(reads) }
+	answering := slices.DeleteFunc(slices.Clone(c.Nodes), isSilent)
+	c.Recovery.ReadsAnswered = round.IsComplete()
 	switch {
-	case !returned:
-		return abandoned, err
-	case isLate:
-		return timedOut, err
+	case round.IsCanceled || c.Err != nil:
+	case c.Convergence > 0:
+		// The first round has just shown that the nodes have recovered, and now they get the time to converge.
+		c.pause(ctx, c.Convergence)
+		round = c.readEverywhere(ctx, c.Loop.FinalReads())
+		c.Recovery.ReadsAnswered = c.Recovery.ReadsAnswered && round.IsComplete()
+	case round.IsComplete():
+		round = c.RereadOutdated(ctx, c.Nodes, reads)
+		c.Recovery.ReadsAnswered = round.IsComplete()
 	}
-	return Answered, err
+	if c.Recovery.ReadsAnswered {
+		c.Answered = reads
+	}
+	// If the workload can return to its keys, package oldkeys takes up what is left, and knows which keys have a value.
+	_, returnsToKeys := c.Workload.(rolling.Workload)
+	maps.DeleteFunc(round.Left, func(node string, _ []workloads.Op) bool {
+		return returnsToKeys || !slices.Contains(answering, node)
+	})
+	c.RecordGaps(ctx, round)
+	return !round.IsCanceled && c.Err == nil
+}
+
+// readEverywhere performs reads in their order on every node that is not lost.
+func (c *Check) readEverywhere(ctx context.Context, reads []workloads.Op) Round {
+	began := c.Clock.Now()
+	// Some systems answer reads without a leader, so these must not hide from a search that the test has stalled.
+	round := c.Read(ctx, clientloop.SameShares(c.Nodes, reads), nil)
+	if c.AfterFinalReads != nil {
+		c.AfterFinalReads(c.Clock.Now()-began, len(round.Left) > 0 || round.IsCanceled && ctx.Err() == nil)
+	}
+	return round
+}
+
+// endless is longer than any run.
+const endless = 365 * 24 * time.Hour
+
+// Read performs shares of reads. Each client continues until its node has made no progress for the limit of the
+// recovery, so neither the number of the keys nor the speed of the system decides how many are read. The meter gets
+// that progress, and may be nil.
+func (c *Check) Read(ctx context.Context, shares []clientloop.Share, meter *activity.Meter) Round {
+	limit := c.Recovery.Limit
+	ctx, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, endless)
+	defer cancel()
+	reading := c.Loop.StartShares(ctx, shares, func() func() bool {
+		meter.Note()
+		return c.Timeouts.Begin(limit)
+	})
+	defer reading.Stop()
+	overdue := 2 * (c.Timeouts.Longest(limit) + max(c.OpTimeout, c.MinFinalTimeout) + probe.ReturnLimit)
+	returned, err := c.AwaitProgress(ctx, reading.Group, overdue, reading.Steps)
+	if c.Err == nil {
+		c.Err = err
+	}
+	return Round{Left: reading.Left(), IsCanceled: !returned || ctx.Err() != nil}
+}
+
+// RecordGaps keeps the run from being valid unless a round is complete, because a read without an answer may hide a
+// lost write.
+func (c *Check) RecordGaps(ctx context.Context, round Round) {
+	if round.IsCanceled {
+		c.LeaveUnchecked("the final reads were canceled before they had finished")
+		return
+	}
+	for _, node := range c.Nodes {
+		left := round.Left[node]
+		if len(left) == 0 {
+			continue
+		}
+		detail := fmt.Sprintf("%s has left %s unanswered for %s, such as %s", node, words.Plural(len(left), "final read"),
+			words.Duration(c.Recovery.Limit), describe(left[0]))
+		if ctx.Err() != nil || !c.Recovery.Healed {
+			c.LeaveUnchecked("%s", detail)
+		} else if c.MayBeValid() {
+			guess := grounds.ByGuess("unread-keys", "if the node is only slow, raise --recovery-limit; if it answers like "+
+				"that for a missing key, give that answer a rule with `means: not-found`")
+			c.SetAside(guess, "a node of the healed cluster does not answer the final reads of some keys", detail)
+		}
+		return
+	}
+}
+
+func describe(read workloads.Op) string {
+	if read.Key == "" {
+		return fmt.Sprintf("the %s %s", read.F, read.Value)
+	}
+	return fmt.Sprintf("the %s of %s", read.F, read.Key)
 }
 
 // rereadPause is the time between two reads of a key whose final reads were outdated.
 const rereadPause = consistency.Convergence / 5
 
-// RereadOutdated repeats the final reads that missed an acknowledged write, until the nodes have caught up or had the
-// time to converge. Only then does the history show whether a replica lags, or has lost the write.
-func (c *Check) RereadOutdated(ctx context.Context, reads []workloads.Op, limit time.Duration) (Outcome, error) {
+// RereadOutdated repeats on some nodes the final reads that missed an acknowledged write, until these have caught up or
+// had the time to converge. Only then does the history show whether a replica lags, or has lost the write. It returns
+// the last round.
+func (c *Check) RereadOutdated(ctx context.Context, nodes []string, reads []workloads.Op) (round Round) {
 	keys := c.Outdated.Take()
 	if len(keys) == 0 || c.Cluster.Condition() == probe.Broken {
-		return Answered, nil
+		return round
 	}
 	c.Say("final reads have missed a write; reading again for up to %s", consistency.Convergence)
-	limit += consistency.Convergence
-	allowed := c.Timeouts.Longest(limit) + c.OpTimeout + probe.ReturnLimit
-	reading, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, allowed)
-	defer cancel()
-	limited, stop := c.Timeouts.WithLimit(reading, limit)
-	defer stop()
 	converged := c.Clock.Now() + consistency.Convergence
-	for last := false; len(keys) > 0 && !last && ctx.Err() == nil; keys = c.Outdated.Take() {
-		if !c.Sleep(limited, rereadPause) {
-			break
-		}
+	for last := false; len(keys) > 0 && !last && round.IsComplete() && c.Err == nil; keys = c.Outdated.Take() {
+		c.pause(ctx, rereadPause)
 		last = c.Clock.Now() >= converged
-		ops := lists.Filter(reads, func(op workloads.Op) bool { return op.F == "read" && slices.Contains(keys, op.Key) })
-		returned, err := c.Loop.StartReads(limited, ops).Await(reading)
-		if !returned {
-			return abandoned, err
-		}
-		if err != nil {
-			return Answered, err
-		}
+		ops := lists.Filter(reads, func(op workloads.Op) bool { return op.F == "read" && keys[op.Key] })
+		round = c.Read(ctx, clientloop.SameShares(nodes, ops), nil)
 	}
-	return Answered, nil
+	c.setAsideLost(keys)
+	return round
+}
+
+// setAsideLost records the first of some outdated keys whose write no node has shown. A model that allows stale reads
+// also allows them at the end of a history, so its checker cannot tell such a lost write from a late one.
+func (c *Check) setAsideLost(keys map[string]bool) {
+	hasChecker := c.ReadsAreLatest() || c.Consistency == consistency.Eventual
+	if hasChecker || c.Known.Has(string(checkers.StaleRead), "") {
+		return
+	}
+	if lost := lists.Filter(slices.Sorted(maps.Keys(keys)), c.Outdated.isLost); len(lost) > 0 {
+		guess := grounds.ByGuess("missing-write", "if all nodes may stay behind like that, add `stale-read` to `known`")
+		detail := fmt.Sprintf("no node has shown it in %s for %s", lost[0], consistency.Convergence)
+		c.SetAside(guess, "an acknowledged write is missing from the healed cluster", detail)
+	}
+}
+
+// pause waits between two rounds, even after an interruption, unless the time for the reads is then over.
+func (c *Check) pause(ctx context.Context, d time.Duration) {
+	ctx, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, endless)
+	defer cancel()
+	c.Sleep(ctx, d)
 }

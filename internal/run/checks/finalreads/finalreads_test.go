@@ -1,6 +1,8 @@
 package finalreads
 
 import (
+	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -8,8 +10,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
+	"github.com/capsize-raft/capsize/workloads"
 )
 
 // lags makes the reads of some nodes find nothing until a time.
@@ -126,4 +130,58 @@ func TestAFinalReadOfACollectionIsOutdatedIfItLacksAnElementThatNothingRemoved(t
 			t.Errorf("%s: outdated is %t", name, outdated)
 		}
 	}
+}
+
+func TestUnderAWeakerModelSomeNodeMustShowEachWrite(t *testing.T) {
+	const lag = 2 * time.Second
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.Env.End = 4500 * time.Microsecond
+		c.Env.Consistency = consistency.Sequential
+		check := &Check{Env: c.Env}
+		if err := c.UseRegisters(100, check.Outdated.Observe).Run(ctx, ctx); err != nil {
+			t.Error(err)
+		}
+		c.Checkers = nil
+		check.Run(ctx)
+	}, map[string]probetest.Case{
+		"all nodes lag":         {Want: "nothing", Setup: lags(lag, "n1", "n2", "n3")},
+		"one node stays behind": {Want: "nothing", Setup: lags(time.Hour, "n2")},
+		"the write is lost":     {Want: "unknown an acknowledged write is missing", Setup: lags(time.Hour, "n1", "n2", "n3")},
+	})
+}
+
+// fixedKeys is a workload that replaces no keys, and has many final reads.
+type fixedKeys struct {
+	workloads.Workload
+	workloads.Generator
+}
+
+func (fixedKeys) Final() (reads []workloads.Op) {
+	for i := range 100 {
+		reads = append(reads, workloads.Op{F: "read", Key: fmt.Sprint("k", i), Final: true})
+	}
+	return reads
+}
+
+func TestTheFinalReadsContinueForAsLongAsTheyMakeProgress(t *testing.T) {
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.UseRegisters(100)
+		c.Env.Workload = fixedKeys{Workload: c.Env.Workload}
+		c.Env.Loop.Generator = fixedKeys{}
+		c.Checkers = []checkers.Checker{&checkers.Liveness{Bound: c.Env.RecoveryLimit}}
+		(&Check{Env: c.Env}).Run(ctx)
+	}, map[string]probetest.Case{
+		"the nodes are slow": {Want: "valid .*covered 100 keys", Setup: func(c *probetest.Cluster) {
+			c.OnRequest = func(r *probetest.Request) error {
+				r.Delay = 900 * time.Millisecond
+				return nil
+			}
+		}},
+		"n2 stops at a key": {Want: "unknown .*n2 has left 60 final reads", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Node == "n2" && r.Key == "k40" })
+		}},
+		"n2 answers nothing": {Want: "invalid n2 served no operation", Setup: func(c *probetest.Cluster) {
+			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Node == "n2" })
+		}},
+	})
 }

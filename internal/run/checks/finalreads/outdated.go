@@ -1,7 +1,6 @@
 package finalreads
 
 import (
-	"cmp"
 	"math"
 	"slices"
 	"sync"
@@ -10,19 +9,14 @@ import (
 )
 
 // Outdated finds the keys whose final reads miss an acknowledged write, so that they can be read again after a wait. It
-// decides no verdict. It never finds a key in a linearizable history, and if it overlooks one, the finding only gets a
-// less specific title. It is safe for concurrent use.
+// never finds a key in a linearizable history. It is safe for concurrent use.
 type Outdated struct {
-	mu sync.Mutex
-	// When recent is full, it replaces older. That bounds the memory and loses little, because most final reads concern
-	// keys that were used recently.
-	recent, older map[string]*trackedKey
-	found         []string
+	mu    sync.Mutex
+	keys  map[string]*trackedKey
+	found map[string]bool
 }
 
-const maxTrackedKeys = 1 << 14
-
-// trackedKey holds what a read of a register or of a collection must return.
+// trackedKey holds what a read of a register, a counter or a collection must return.
 type trackedKey struct {
 	// versions are the values of a register that were not overwritten before the final reads.
 	versions []version
@@ -31,6 +25,10 @@ type trackedKey struct {
 
 	// elements maps each element of a collection to true if it was added, and to false if it was removed.
 	elements map[int64]bool
+	// sum is the least value of a counter, which is the sum of its acknowledged additions.
+	sum int64
+	// isShown is true once a final read has missed nothing.
+	isShown bool
 	// mayBeTaken counts the removals whose result is unknown.
 	mayBeTaken int
 	// unsupported is true if the key has had an operation that this model does not know.
@@ -60,14 +58,21 @@ func (o *Outdated) Observe(op histories.Operation) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	k := o.track(op.Key)
-	if op.Final && op.F == "read" && op.Type == histories.OK && k.isMissedBy(&op) {
-		o.found = append(o.found, op.Key)
+	switch {
+	case !op.Final || op.F != "read" || op.Type != histories.OK:
+	case k.isMissedBy(&op):
+		if o.found == nil {
+			o.found = make(map[string]bool)
+		}
+		o.found[op.Key] = true
+	default:
+		k.isShown = true
 	}
 	k.apply(&op)
 }
 
-// Take returns the keys that were found since its last call. A key may appear more than once.
-func (o *Outdated) Take() []string {
+// Take returns the keys that were found since its last call.
+func (o *Outdated) Take() map[string]bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	keys := o.found
@@ -75,18 +80,21 @@ func (o *Outdated) Take() []string {
 	return keys
 }
 
+// isLost reports whether no final read of an outdated key has had all of its writes, on any node.
+func (o *Outdated) isLost(key string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return !o.track(key).isShown
+}
+
 func (o *Outdated) track(key string) *trackedKey {
-	k := o.recent[key]
-	if k != nil {
-		return k
+	if o.keys == nil {
+		o.keys = make(map[string]*trackedKey)
 	}
-	k = cmp.Or(o.older[key], new(trackedKey))
-	if o.recent == nil || len(o.recent) == maxTrackedKeys {
-		o.older = o.recent
-		o.recent = make(map[string]*trackedKey)
+	if o.keys[key] == nil {
+		o.keys[key] = new(trackedKey)
 	}
-	o.recent[key] = k
-	return k
+	return o.keys[key]
 }
 
 func (k *trackedKey) apply(op *histories.Operation) {
@@ -111,7 +119,11 @@ func (k *trackedKey) apply(op *histories.Operation) {
 			k.written = true
 			k.show(input, op)
 		}
-	case isNumber && (op.F == "add" || op.F == "append" || op.F == "enqueue"):
+	case isNumber && (op.F == "add" || op.F == "add-and-get" || op.F == "append" || op.F == "enqueue"):
+		if ok {
+			k.sum += input
+		}
+		k.unsupported = k.unsupported || input < 0
 		// The removal of the element may have completed before this operation did.
 		if _, known := k.elements[input]; ok && !known {
 			k.setElement(input, true)
@@ -166,6 +178,9 @@ func (k *trackedKey) isMissedBy(read *histories.Operation) bool {
 		return !slices.ContainsFunc(k.versions, func(v version) bool {
 			return v.value == value && v.overwritten > read.Invoked
 		})
+	}
+	if sum, isCounter := read.Output.Int(); isCounter {
+		return sum < k.sum
 	}
 	returned, isCollection := read.Output.Elements()
 	if !isCollection {

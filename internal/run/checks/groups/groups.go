@@ -75,7 +75,7 @@ func (c *Check) DemandWrites(ctx context.Context) {
 			return err
 		})
 		if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
-			undecided.Do(func() { c.Note("it is unknown whether every group accepts writes: %s", probe.ShortText(err)) })
+			undecided.Do(func() { c.LeaveUnchecked("it is unknown whether every group accepts writes: %v", err) })
 		}
 		if err == nil && wasMissing.Load() {
 			c.SetAsideStaleRead("a node answered without the value that group " + group + " had accepted before the faults")

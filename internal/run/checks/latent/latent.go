@@ -39,8 +39,7 @@ func CheckIdle(ctx context.Context, s *disturb.Session) bool {
 // Begin announces the search for latent damage. It reports false if the search is impossible, because it is unknown
 // which nodes are a quorum.
 func Begin(ctx context.Context, s *disturb.Session) bool {
-	if !s.AllVote(ctx) {
-		s.Note("--probe-faults had no effect, because not every node is known to vote")
+	if !s.NeedAllToVote(ctx, "--probe-faults had no effect") {
 		return false
 	}
 	s.Say("probing the healed cluster with %s", lists.And(s.ProbeFaults))

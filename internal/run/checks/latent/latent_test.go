@@ -23,6 +23,12 @@ func diskOfN2Differs(c *probetest.Cluster) {
 	}
 }
 
+type unkillable struct{ *probetest.Cluster }
+
+func (unkillable) SetKilled(context.Context, string, bool) error {
+	return errors.New("the agent is busy")
+}
+
 func TestEachNodeMustServeItsDataAsTheLeaderAndAfterARestart(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.End = 10 * time.Millisecond
@@ -41,6 +47,17 @@ func TestEachNodeMustServeItsDataAsTheLeaderAndAfterARestart(t *testing.T) {
 			c.Fail(histories.Definite(errors.New("no")), func(r *probetest.Request) bool {
 				return r.Kind == "transfer" && c.HasRestarted
 			})
+		}},
+		"n3 has stayed a learner": {Want: "unknown --probe-faults had no effect", Setup: func(c *probetest.Cluster) {
+			c.Env.MembersMayDiffer = true
+			c.Nodes["n3"].Learner = true
+		}},
+		"only the leader lists the members": {Want: "valid .*note: --probe-faults had no effect", Setup: func(c *probetest.Cluster) {
+			c.Env.MembersMayDiffer = true
+			c.Fail(errors.New("not the leader"), func(r *probetest.Request) bool { return r.Kind == "list" && r.Node != c.Leader })
+		}},
+		"a node cannot be killed": {Want: "unknown a fault of the checks after healing has failed", Setup: func(c *probetest.Cluster) {
+			c.Env.Cluster = unkillable{c}
 		}},
 		"kills are not allowed": {Want: "valid", Setup: func(c *probetest.Cluster) {
 			c.Env.ProbeFaults = []string{"pause", "transfer"}

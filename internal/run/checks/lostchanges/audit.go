@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
@@ -18,12 +16,8 @@ import (
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-const (
-	// maxSuspects bounds the registers that the checker gets for one reason.
-	maxSuspects = 5
-	// maxRefused bounds the registers that are read back although every node has refused them in its usual way.
-	maxRefused = 100
-)
+// maxSuspects bounds the registers that the checker gets for one reason.
+const maxSuspects = 5
 
 // audit reads the values of one pair back from the healed cluster.
 type audit struct {
@@ -121,77 +115,11 @@ func (a *audit) readersAmong(ctx context.Context, nodes []string, n pairs.Number
 	return with, without
 }
 
-// readBack reads each value at one node. A slow system gets a sample, which begins with the values that nobody has seen
-// yet.
-func (a *audit) readBack(ctx context.Context) {
-	if a.writeNewest(ctx) {
-		// The history needs a value that can be missed.
-		a.recordWrite(ctx)
-	}
-	readers, _ := a.readers(ctx)
-	if len(readers) == 0 {
-		readers = []string{a.client.server}
-	}
-	end := a.Clock.Now() + a.RecoveryLimit
-	isSample := false
-	for i, r := range a.worthReading() {
-		s := a.Registers.of(r.Number)
-		if a.Clock.Now() > end && !s.isMissedAtEnd() || ctx.Err() != nil {
-			isSample = true
-			continue
-		}
-		sight, err := a.client.look(ctx, readers[i%len(readers)], a.pair.Pair, r.Number)
-		switch {
-		case !s.mustExist():
-		case sight == pairs.Missing && err == nil:
-			a.missing = append(a.missing, &loss{Record: r, state: s, missedAt: a.Clock.Now()})
-		case sight != pairs.Shown || s.isMissedAtEnd():
-			a.missing = append(a.missing, &loss{Record: r, state: s})
-		default:
-			a.addShown(r)
-		}
-	}
-	if isSample {
-		a.record(pairs.Caveat, "only some values of the change %s were read back within --recovery-limit, so the loss of "+
-			"another would not be noticed", a.pair.Change.Name)
-	}
-	slices.SortFunc(a.missing, func(x, y *loss) int { return cmp.Compare(y.Began(), x.Began()) })
-	a.hasOldest = len(a.missing) > 0 && lists.All(a.pair.oldest, func(n pairs.Number) bool {
-		// A node that has not caught up may still have values that the others have dropped.
-		with, without := a.readersAmong(ctx, readers, n)
-		return len(with) > 0 && len(without) == 0
-	})
-}
-
 func (a *audit) addShown(r pairs.Record) {
 	a.shown = append(a.shown, r)
 	if a.Registers.of(r.Number).isAcknowledged {
 		a.found++
 	}
-}
-
-// worthReading returns the registers that must have their values, and those that must not or need not have them.
-func (a *audit) worthReading() []pairs.Record {
-	var all, refused []pairs.Record
-	for _, r := range a.records() {
-		switch {
-		case a.Registers.of(r.Number).mustExist(), !r.IsAcknowledged() && r.UpTo(pairs.Rejected) > 0:
-			all = append(all, r)
-		case !r.IsAcknowledged() && r.UpTo(pairs.RejectedAsStated) > 0:
-			refused = append(refused, r)
-		}
-	}
-	// Most refusals come from followers, at once. A node that has proposed the change takes longer.
-	slices.SortStableFunc(refused, func(x, y pairs.Record) int { return cmp.Compare(longest(y), longest(x)) })
-	all = append(all, refused[:min(len(refused), maxRefused)]...)
-	rand.New(rand.NewPCG(a.ProbeSeed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	slices.SortStableFunc(all, func(x, y pairs.Record) int { return lists.TrueFirst(x.Multiple == 0, y.Multiple == 0) })
-	return all
-}
-
-// longest returns the duration of the slowest attempt.
-func longest(r pairs.Record) time.Duration {
-	return slices.Max(lists.Map(r.Sends, func(s pairs.Send) time.Duration { return s.Ended - s.Began }))
 }
 
 // recordWrite writes a new value, and adds that to the history.

@@ -177,11 +177,9 @@ func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 	const late, outside = "valid .*appear late", "valid .*outside its `retention`"
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
 		"a clock fault without a loss": with("valid .*showed [1-9]", clockChanges),
-		"reads are too slow for all values": with("valid .*only some values of the change post were read back",
-			func(b *board) { b.Env.RecoveryLimit = 0 }),
-		"a read lags":             with("valid .*gives stale answers", lags),
-		"a node may lag for ever": with("valid .*do not reach every node", mayLag, n3Freezes),
-		"a change fails with 200": with("valid .*reports errors with", inFault("post", 200, `{"error":"lost"}`)),
+		"a read lags":                  with("valid .*gives stale answers", lags),
+		"a node may lag for ever":      with("valid .*do not reach every node", mayLag, n3Freezes),
+		"a change fails with 200":      with("valid .*reports errors with", inFault("post", 200, `{"error":"lost"}`)),
 		"an unusual success takes effect later": with("valid .*only some time after an unusual success",
 			hooked(func(b *board, c *call) bool {
 				return c.isInFault && c.name == "post" && b.perform(c) && c.say(200, "version 0", nil)

@@ -120,6 +120,9 @@ func Begin(threshold uint64, hasBegun func() bool) *Recording {
 // IsLinked reports whether a library with hooks has made a state machine.
 func (r *Recording) IsLinked() bool { return r.isLinked }
 
+// IsFull reports whether the recording has ended because of its size, so that later entries were not compared.
+func (r *Recording) IsFull() bool { return r.bytes > maxBytes }
+
 // IsLowered reports whether a library has taken snapshots more often than the program asks for.
 func (r *Recording) IsLowered() bool { return r.isLowered }
 

@@ -192,7 +192,7 @@ func (c *Check) DemandLists(ctx context.Context, nodes []string) bool {
 		allMet = false
 		// A learner or a witness need not serve requests.
 		isOrdinary := c.Requested.Is(node, faultspec.Voter) && !slices.Contains(c.Traits.NeverLead, node)
-		if isOrdinary && c.doesAnyFollowerList(ctx, nodes) {
+		if isOrdinary && c.DoesAnyFollowerList(ctx, nodes) {
 			c.SetAsideUndecided(probe.SilentNode(node, "`members.list`", last))
 			return false
 		}
@@ -200,8 +200,8 @@ func (c *Check) DemandLists(ctx context.Context, nodes []string) bool {
 	return allMet
 }
 
-// doesAnyFollowerList reports whether several nodes answer with their members. In some systems only the leader does.
-func (c *Check) doesAnyFollowerList(ctx context.Context, nodes []string) bool {
+// DoesAnyFollowerList reports whether several nodes answer with their members. In some systems only the leader does.
+func (c *Check) DoesAnyFollowerList(ctx context.Context, nodes []string) bool {
 	return len(lists.Filter(nodes, func(node string) bool { return c.Peek(ctx, node) != nil })) > 1
 }
 

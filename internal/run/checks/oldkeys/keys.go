@@ -2,7 +2,6 @@ package oldkeys
 
 import (
 	"math"
-	"math/rand/v2"
 	"slices"
 	"sync"
 
@@ -27,6 +26,8 @@ type Key struct {
 	// Acknowledged counts the successful updates.
 	Acknowledged int
 
+	// hasHadValue is true if an update was acknowledged, or if a read has returned something that an update has written.
+	hasHadValue bool
 	// failed counts the updates that ended with an error or a timeout.
 	failed int
 	// failedInARow counts only the failures since the last successful update.
@@ -57,6 +58,25 @@ func (k *Keys) Observe(op histories.Operation) {
 	for _, step := range steps {
 		k.observe(&op, step.F, step.Key)
 	}
+	if op.Type == histories.OK {
+		k.noteValues(&op)
+	}
+}
+
+// noteValues notes the keys of which an operation has returned a value. After that a write must last even if it was
+// never acknowledged.
+func (k *Keys) noteValues(op *histories.Operation) {
+	note := func(name string, value histories.Value) {
+		if key := k.byName[name]; key != nil && !key.hasHadValue && !value.IsNil() {
+			elements, isCollection := value.Elements()
+			key.hasHadValue = !isCollection || len(elements) > 0
+		}
+	}
+	note(op.Key, op.Output)
+	steps, _ := op.Output.Micros()
+	for _, step := range steps {
+		note(step.Key, step.Value)
+	}
 }
 
 func (k *Keys) observe(op *histories.Operation, f, name string) {
@@ -85,6 +105,7 @@ func (k *Keys) observe(op *histories.Operation, f, name string) {
 	// A removal shows nothing either, because there may have been nothing to remove.
 	case !removes:
 		key.Acknowledged++
+		key.hasHadValue = true
 		key.failedInARow = 0
 		key.mayBeMissing = key.mayBeMissing && op.Invoked <= key.removalsEnd
 	}
@@ -126,19 +147,8 @@ func (k *Keys) UnusedValue() int64 {
 	return k.updates
 }
 
-// Acknowledged returns the number of keys with an acknowledged update.
-func (k *Keys) Acknowledged() int {
-	return len(k.where(func(key *Key) bool { return key.Acknowledged > 0 }))
-}
-
-// Unread returns the keys with an acknowledged update that no final read has returned. The seed determines their order,
-// so that any number of the first ones is a sample of all ages.
-func (k *Keys) Unread(seed uint64) []Key {
-	keys := k.where(func(key *Key) bool { return key.Acknowledged > 0 && !key.isRead })
-	random := rand.New(rand.NewPCG(seed, 0))
-	random.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
-	return keys
-}
+// All returns the keys that have had an update, whatever its result, beginning with the oldest.
+func (k *Keys) All() []Key { return k.where(func(*Key) bool { return true }) }
 
 // Unreadable returns the keys that must exist, and whose final reads have all failed. Some systems answer a read of a
 // missing key with an error.

@@ -1,8 +1,6 @@
 package oldkeys
 
 import (
-	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -32,7 +30,8 @@ func TestEveryWorkloadThatReplacesKeysCanReturnToThem(t *testing.T) {
 		unwritable := len(k.Unwritable())
 		complete(&k, histories.OK, workload.UpdateOf("a", 3), workload.UpdateOf("b", 1))
 		complete(&k, histories.OK, workload.FinalReadsOf("b")...)
-		if unread := k.Unread(1); unwritable != 1 || len(k.Unwritable()) > 0 || len(unread) != 1 || unread[0].Name != "a" {
+		complete(&k, histories.Info, workload.FinalReadsOf("a")...)
+		if unread := k.Unreadable(); unwritable != 1 || len(k.Unwritable()) > 0 || len(unread) != 1 || unread[0].Name != "a" {
 			t.Errorf("%s: %d were unwritable, %v still are, and %v are unread", name, unwritable, k.Unwritable(), unread)
 		}
 	}
@@ -69,19 +68,28 @@ func TestAKeyMustBeReadableAgainIfAWriteHasFollowedItsDelete(t *testing.T) {
 	}
 }
 
-func TestTheSeedChoosesASampleOfAllAges(t *testing.T) {
-	var k Keys
-	for number := 100; number < 1000; number++ {
-		complete(&k, histories.OK, workloads.Op{F: "write", Key: strconv.Itoa(number)})
+func TestAKeyMustBeReadOnceAnybodyHasSeenAValueInIt(t *testing.T) {
+	step := func(f string, value histories.Value) histories.Value {
+		return histories.Micros(histories.Micro{F: f, Key: "a", Value: value})
 	}
-	hundreds := make(map[byte]bool)
-	for _, key := range k.Unread(7)[:90] {
-		hundreds[key.Name[0]] = true
-	}
-	if len(hundreds) != 9 {
-		t.Errorf("the sample has only %d of 9 ages", len(hundreds))
-	}
-	if order := k.Unread(7); !slices.Equal(order, k.Unread(7)) || slices.Equal(order, k.Unread(8)) {
-		t.Error("the seed does not determine the order")
+	for name, c := range map[string]struct {
+		read histories.Operation
+		want bool
+	}{
+		"a register has the value": {histories.Operation{F: "read", Key: "a", Output: histories.Int(1)}, true},
+		"a register is empty":      {histories.Operation{F: "read", Key: "a"}, false},
+		"a set has the element":    {histories.Operation{F: "read", Key: "a", Output: histories.Ints(1)}, true},
+		"a set is empty":           {histories.Operation{F: "read", Key: "a", Output: histories.Ints()}, false},
+		"a transaction reads it": {
+			histories.Operation{F: "txn", Input: step("r", histories.Nil), Output: step("r", histories.Int(1))}, true,
+		},
+	} {
+		var k Keys
+		complete(&k, histories.Info, workloads.Op{F: "write", Key: "a"})
+		c.read.Type = histories.OK
+		k.Observe(c.read)
+		if all := k.All(); len(all) != 1 || all[0].hasHadValue != c.want {
+			t.Errorf("%s: %+v", name, all)
+		}
 	}
 }

@@ -1,8 +1,8 @@
-// Package oldkeys reads the keys again that the workload has replaced during the run.
+// Package oldkeys reads every key that the final reads have left out, on every node that has answered those.
 //
-// The final reads cover only the keys that are in use at the end, so they miss a snapshot or a compaction that has
-// dropped older data. These reads go into the history, where the checkers of the workload judge them. A slow system
-// must not be accused, so it gets a smaller sample, and the report says how many keys were covered.
+// The final reads cover only the keys that are in use at the end, or a part of those of a script, so they miss a
+// snapshot or a compaction that has dropped older data. These reads go into the history, where the checkers of the
+// workload judge them. They continue for as long as they make progress, and the run is not valid unless they finish.
 package oldkeys
 
 import (
@@ -10,13 +10,11 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
-
-// maxKeys is the size of the largest sample.
-const maxKeys = 2000
 
 // Check reads the old keys.
 type Check struct {
@@ -30,57 +28,80 @@ type Check struct {
 	hasRun bool
 }
 
-// Run reads a sample of the old keys, and says how many it has covered. Only its first call has an effect.
+// Run reads the old keys. Only its first call has an effect.
 func (c *Check) Run(ctx context.Context) {
 	workload, replacesKeys := c.Workload.(rolling.Workload)
-	if !replacesKeys || c.IsScripted || c.hasRun {
+	if !replacesKeys || c.hasRun {
 		return
 	}
 	c.hasRun = true
+	// The checker of liveness objects to a node that has answered no final read.
 	readers := c.Keys.Readers(c.Nodes)
-	total := c.Keys.Acknowledged()
-	if len(readers) == 0 || total == 0 || c.Demands.AnyUnmet() || c.Cluster.Condition() != probe.NoViolationYet {
-		// The run cannot be valid anyway.
+	keys := c.Keys.All()
+	if len(readers) == 0 || len(keys) == 0 || !c.MayBeValid() {
 		return
 	}
-	c.HasRead = c.MayProbe(ctx) && c.read(ctx, workload, readers)
-	unread := len(c.Keys.Unread(c.ProbeSeed))
-	report := c.Say
-	if unread > 0 {
-		report = c.Note
+	began := c.Clock.Now()
+	round := c.read(ctx, workload, keys, readers)
+	c.HasRead = !round.IsCanceled && c.Reads.Err == nil
+	c.Reads.RecordGaps(ctx, round)
+	if round.IsComplete() {
+		c.Say("the final reads covered all %s; the old ones took %s", words.Plural(len(keys), "key"),
+			words.Duration(c.Clock.Now()-began))
 	}
-	report("the final reads covered %d of %s with an acknowledged update", total-unread, words.Plural(total, "key"))
 }
 
-// read reads the keys that the final reads have left out, and reports whether its clients have returned.
-func (c *Check) read(ctx context.Context, workload rolling.Workload, readers []string) bool {
-	keys := c.Keys.Unread(c.ProbeSeed)
-	if len(keys) == 0 {
-		return true
+// read performs the reads of the keys that the final reads have not made on every node.
+func (c *Check) read(ctx context.Context, workload rolling.Workload, keys []Key, readers []string) finalreads.Round {
+	isAnswered := make(map[readID]bool)
+	for _, read := range c.Reads.Answered {
+		isAnswered[idOf(read)] = true
 	}
-	var all []workloads.Op
-	byNode := make(map[string][]workloads.Op)
-	for i, key := range keys[:min(len(keys), maxKeys)] {
-		reads := workload.FinalReadsOf(key.Name)
-		all = append(all, reads...)
-		for position, node := range readers {
-			// The extra clients write many keys once, and reading them everywhere would cost a multiple of that.
-			if key.Acknowledged > 1 || position == i%len(readers) {
-				byNode[node] = append(byNode[node], reads...)
+	var required, optional []workloads.Op
+	for _, key := range keys {
+		for _, read := range workload.FinalReadsOf(key.Name) {
+			switch {
+			case isAnswered[idOf(read)]:
+			case key.hasHadValue:
+				required = append(required, read)
+			default:
+				optional = append(optional, read)
 			}
 		}
 	}
+	if len(required)+len(optional) == 0 {
+		return finalreads.Round{}
+	}
 	// The keys that were outdated so far have already been read again.
 	c.Reads.Outdated.Take()
-	allowed := c.Timeouts.Longest(c.RecoveryLimit) + max(c.OpTimeout, c.MinFinalTimeout) + probe.ReturnLimit
-	reading, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, allowed)
-	defer cancel()
-	limited, stop := c.Timeouts.WithLimit(ctx, c.RecoveryLimit)
-	defer stop()
-	returned, err := c.Loop.StartUnorderedReads(limited, byNode).Await(reading)
-	if !returned || err != nil {
-		return false
+	round := c.Reads.Read(ctx, c.divide(readers, required, optional), c.Activity)
+	if round.IsCanceled {
+		return round
 	}
-	outcome, err := c.Reads.RereadOutdated(ctx, all, c.RecoveryLimit)
-	return outcome == finalreads.Answered && err == nil
+	if again := c.Reads.RereadOutdated(ctx, readers, required); !again.IsComplete() {
+		return again
+	}
+	return round
 }
+
+// divide gives each required read to every node, because one of them may have lost the key alone. An optional read is
+// of a key that nobody has seen with a value, so it can only show that a failed update has taken effect after all. One
+// node suffices for that, and an error is harmless, because some systems answer like that for a missing key.
+func (c *Check) divide(nodes []string, required, optional []workloads.Op) []clientloop.Share {
+	perNode := c.ClientsFor(len(required), len(nodes))
+	shares := make([]clientloop.Share, perNode*len(nodes))
+	for i := range shares {
+		part := i / len(nodes)
+		shares[i] = clientloop.Share{
+			Node: nodes[i%len(nodes)], IsUnordered: true,
+			Reads:    required[part*len(required)/perNode : (part+1)*len(required)/perNode],
+			Optional: optional[i*len(optional)/len(shares) : (i+1)*len(optional)/len(shares)],
+		}
+	}
+	return shares
+}
+
+// readID is equal for two reads that ask for the same.
+type readID struct{ f, key, value string }
+
+func idOf(read workloads.Op) readID { return readID{read.F, read.Key, read.Value.String()} }

@@ -1,11 +1,15 @@
 package oldkeys
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
@@ -25,9 +29,9 @@ func readOldKeys(t *testing.T, seconds time.Duration, opsPerKey int) func(contex
 
 func TestAKeyThatWasReplacedMustKeepItsValue(t *testing.T) {
 	probetest.Test(t, readOldKeys(t, 1, 20), map[string]probetest.Case{
-		"a correct cluster": {Want: "valid .*covered 50 of 50 keys"},
+		"a correct cluster": {Want: "valid .*covered all 50 keys"},
 		"slow reads": {
-			Want: "valid .*note: the final reads covered 1. of 50 keys",
+			Want: "valid .*covered all 50 keys",
 			Setup: func(c *probetest.Cluster) {
 				c.OnRequest = func(r *probetest.Request) error {
 					if c.History.Elapsed() > c.Env.End {
@@ -37,6 +41,37 @@ func TestAKeyThatWasReplacedMustKeepItsValue(t *testing.T) {
 				}
 			},
 		},
+		"n2 fails the reads of one key": {
+			Want: "unknown .*n2 has left 1 final read unanswered for 10.00 s, such as the read of k7",
+			Setup: func(c *probetest.Cluster) {
+				c.Fail(errors.New("bad block"), func(r *probetest.Request) bool {
+					return r.Key == "k7" && r.Node == "n2" && c.History.Elapsed() > c.Env.End
+				})
+			},
+		},
+		"a key that cannot be read hides no other": {Want: "invalid .*k30", Setup: func(c *probetest.Cluster) {
+			c.OnRequest = func(r *probetest.Request) error {
+				hasEnded := c.History.Elapsed() > c.Env.End
+				r.IsIgnored = hasEnded && r.Key == "k30"
+				if hasEnded && r.Key == "k1" {
+					return probetest.ErrHang
+				}
+				return nil
+			}
+		}},
+		"a key that never had a value answers with an error": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("no such key"), func(r *probetest.Request) bool { return r.Key == "k3" })
+		}},
+		"a failed write has taken effect": {Want: "invalid .*k3", Setup: func(c *probetest.Cluster) {
+			c.OnRequest = func(r *probetest.Request) error {
+				if r.Key != "k3" || c.History.Elapsed() > c.Env.End {
+					return nil
+				}
+				c.Values[r.Key] = cmp.Or(r.Text, c.Values[r.Key])
+				return histories.Definite(errors.New("busy"))
+			}
+			c.Env.Backoff = clientloop.Backoff{}
+		}},
 		"the first key is lost": {Want: "invalid .*k1", Setup: func(c *probetest.Cluster) {
 			c.OnRequest = func(r *probetest.Request) error {
 				r.IsIgnored = r.Key == "k1" && c.History.Elapsed() > c.Env.End
@@ -52,8 +87,42 @@ func TestAKeyThatWasReplacedMustKeepItsValue(t *testing.T) {
 	})
 }
 
-func TestOnlyASampleOfManyKeysIsRead(t *testing.T) {
-	probetest.Test(t, readOldKeys(t, 3, 1), map[string]probetest.Case{
-		"a correct cluster": {Want: "valid .*note: the final reads covered 200. of 2... keys"},
+func TestEachOfManyKeysIsReadOnEveryNode(t *testing.T) {
+	probetest.Test(t, readOldKeys(t, 1, 1), map[string]probetest.Case{
+		"a correct cluster": {Want: "valid .*covered all 2... keys", Setup: func(c *probetest.Cluster) { c.Env.Clients = 3 }},
+		"n2 loses a key that was written once": {Want: "invalid .*n2", Setup: func(c *probetest.Cluster) {
+			c.Env.Clients = 4
+			var lost string
+			c.OnRequest = func(r *probetest.Request) error {
+				if r.Kind == "put" && len(c.Values) > 1234 && lost == "" {
+					lost = r.Key
+				}
+				r.IsIgnored = r.Kind == "get" && r.Key == lost && r.Node == "n2"
+				return nil
+			}
+		}},
+	})
+}
+
+func TestAnInterruptedRunIsValidOnlyIfItsReadsFinish(t *testing.T) {
+	readsTake := func(d time.Duration) func(*probetest.Cluster) {
+		return func(c *probetest.Cluster) {
+			c.OnRequest = func(r *probetest.Request) error {
+				if c.History.Elapsed() > c.Env.End {
+					r.Delay = d
+				}
+				return nil
+			}
+		}
+	}
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		readOldKeys(t, 1, 20)(ctx, c)
+		// The last reads keep their timeouts.
+		time.Sleep(c.Env.OpTimeout)
+	}, map[string]probetest.Case{
+		"the reads are quick": {Want: "valid .*covered all 50 keys", Setup: readsTake(time.Millisecond)},
+		"the reads are slow":  {Want: "unknown the final reads were canceled", Setup: readsTake(900 * time.Millisecond)},
 	})
 }

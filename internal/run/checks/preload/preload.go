@@ -1,16 +1,15 @@
-// Package preload writes a large amount of data before a test, and reads a sample of it through every node afterwards.
+// Package preload writes a large amount of data before a test, and reads all of it through every node afterwards.
 //
 // That catches bugs that need a large state, such as a snapshot that loses one of its chunks. A system that allows
-// stale reads must not be accused unless a wrong answer lasts, and a slow system only gets a smaller sample. A key's
-// value follows from its number, and the history has none of the writes, so the checker's memory does not grow with the
-// data.
+// stale reads must not be accused unless a wrong answer lasts. A key's value follows from its number, and the history
+// has none of the writes and reads, so the checker's memory does not grow with the data.
 package preload
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
+	"iter"
 	"slices"
 	"sync/atomic"
 
@@ -25,7 +24,7 @@ import (
 var (
 	preloadKept = demands.Demand{
 		Key: histories.PreloadKept, Checker: demands.Preload, Class: demands.Safety,
-		Met:   "a sample of the preloaded values was intact on NODE",
+		Met:   "the preloaded values that were read were intact on NODE",
 		Unmet: "a preloaded value is lost or damaged on NODE",
 	}
 	preloadServes = demands.Demand{
@@ -35,11 +34,8 @@ var (
 	}
 )
 
-const (
-	writerCount = 16
-	// sampleSize is the number of keys that are read through each node.
-	sampleSize = 256
-)
+// clientCount is the number of clients that write the values, and about the number that read them.
+const clientCount = 16
 
 // Check writes and reads the data that the plan asks for.
 type Check struct {
@@ -59,7 +55,7 @@ func (c Check) Write(ctx context.Context) error {
 	limited, cancel := c.Clock.WithTimeout(ctx, p.Limit)
 	defer cancel()
 	var taken, written atomic.Int64
-	writers := c.Requests.StartClients(limited, writerCount, func(ctx context.Context, n int, sender *probe.Client) error {
+	writers := c.Requests.StartClients(limited, clientCount, func(ctx context.Context, n int, sender *probe.Client) error {
 		nodes := c.NodesFrom(n)
 		// If only the leader accepts writes, asking the others first would waste time.
 		if leader := c.Answers.OnlyServer(); leader != "" {
@@ -89,36 +85,39 @@ func (c Check) Write(ctx context.Context) error {
 	return fmt.Errorf("the system accepted only %d of %d keys in %s: %w", written.Load(), p.Keys, took, err)
 }
 
-// Read reads a different sample through each node.
-func (c Check) Read(ctx context.Context) { c.demandSamples(ctx, c.Answers.MustServeReads) }
+// Read reads all values through each node.
+func (c Check) Read(ctx context.Context) { c.demandAll(ctx, c.Answers.MustServeReads) }
 
 // ReadAgain repeats the reads if other checks may have restarted nodes or changed the leader.
 func (c Check) ReadAgain(ctx context.Context) {
 	if c.MayProbe(ctx) && (c.ProbeEachNode || len(c.ProbeFaults) > 0) {
 		// Those checks may have left any node a learner, which need not serve reads.
-		c.demandSamples(ctx, func(string) bool { return false })
+		c.demandAll(ctx, func(string) bool { return false })
 	}
 }
 
-// demandSamples reads the samples. The function mustServe says which nodes must answer by themselves.
-func (c Check) demandSamples(ctx context.Context, mustServe func(node string) bool) {
-	if c.Preload.Keys == 0 || c.Demands.AnyUnmet() {
+// demandAll reads the values. The function mustServe says which nodes must answer by themselves.
+func (c Check) demandAll(ctx context.Context, mustServe func(node string) bool) {
+	if c.Preload.Keys == 0 || !c.MayBeValid() {
 		return
 	}
+	if !c.MayProbe(ctx) {
+		c.LeaveUnchecked("the run ended before the preloaded values were read")
+		return
+	}
+	began := c.Clock.Now()
 	var total atomic.Int64
 	_ = clock.Each(ctx, c.Clock, c.Nodes, func(ctx context.Context, node string) error {
-		position := slices.Index(c.Nodes, node)
-		nodes := c.NodesFrom(position)
+		nodes := c.NodesFrom(slices.Index(c.Nodes, node))
 		// With several Raft groups, a node need not have a replica of every key.
 		if mustServe(node) && c.Groups.Count <= 1 {
 			nodes = nodes[:1]
 		}
-		sample := c.sample(rand.New(rand.NewPCG(c.ProbeSeed, uint64(position))))
 		of := probe.Subject{Node: node, Since: c.History.Elapsed()}
-		right, err := c.Requests.ReadBack(ctx, nodes, sample, c.DemandLimit())
-		total.Add(int64(right))
-		if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
-			c.Note("only %s were read from %s: %s", words.Plural(right, "preloaded value"), node, probe.ShortText(err))
+		right, err := c.readThrough(ctx, nodes)
+		total.Add(right)
+		if errors.Is(err, probe.ErrUndecided) {
+			c.LeaveUnchecked("only %d of %d preloaded values were read from %s: %v", right, c.Preload.Keys, node, err)
 		}
 		demand := preloadKept
 		if err != nil && !probe.IsWrong(err) {
@@ -127,20 +126,37 @@ func (c Check) demandSamples(ctx context.Context, mustServe func(node string) bo
 		c.Demands.Record(demand, of, err)
 		return nil
 	})
-	c.Say("%s of preloaded keys returned the right value", words.Plural(int(total.Load()), "read"))
+	c.Say("%s of preloaded keys returned the right value in %s", words.Plural(int(total.Load()), "read"),
+		words.Duration(c.Clock.Now()-began))
 }
 
-// sample returns the first value, the last value, and one value from each of many equal ranges. The ranges are in
-// random order, because a slow system is asked only for the beginning of the sample.
-func (c Check) sample(random *rand.Rand) []probe.Value {
-	parts := min(c.Preload.Keys, sampleSize)
-	values := []probe.Value{c.at(0), c.at(c.Preload.Keys - 1)}
-	for _, part := range random.Perm(int(parts)) {
-		from := int64(part) * c.Preload.Keys / parts
-		to := int64(part+1) * c.Preload.Keys / parts
-		values = append(values, c.at(from+random.Int64N(to-from)))
+// readThrough reads each value from the first of the nodes that answers. It returns how many were right, and the first
+// error, which ends the reads.
+func (c Check) readThrough(ctx context.Context, nodes []string) (int64, error) {
+	clients := min(c.Preload.Keys, int64(max(1, clientCount/len(c.Nodes))))
+	var total atomic.Int64
+	readers := clock.NewGroup(ctx, c.Clock)
+	defer readers.Stop()
+	for first := range clients {
+		readers.Go(func(ctx context.Context) error {
+			right, err := c.Requests.ReadBack(ctx, nodes, c.every(clients, first), c.DemandLimit())
+			total.Add(int64(right))
+			return err
+		})
 	}
-	return values
+	_, err := readers.Await(context.Background())
+	return total.Load(), err
+}
+
+// every returns every n-th value from the first one on.
+func (c Check) every(n, first int64) iter.Seq[probe.Value] {
+	return func(yield func(probe.Value) bool) {
+		for i := first; i < c.Preload.Keys; i += n {
+			if !yield(c.at(i)) {
+				return
+			}
+		}
+	}
 }
 
 func (c Check) at(i int64) probe.Value {

@@ -3,7 +3,6 @@ package preload
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -15,12 +14,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
-// isHit selects the reads of one hundredth of the keys on n2.
+// isHit selects the reads of a single key on n2.
 func isHit(r *probetest.Request) bool {
-	return r.Kind == "get" && r.Node == "n2" && strings.HasPrefix(r.Key, "capsize-load-50")
+	return r.Kind == "get" && r.Node == "n2" && r.Key == "capsize-load-503"
 }
 
-func TestTheSampleFindsAHundredthOfThePreloadThatOneNodeLacks(t *testing.T) {
+func TestEveryPreloadedValueIsReadOnEveryNode(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Preload = probe.Preload{Keys: 1000, ValueSize: 100, Limit: time.Minute}
 		c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
@@ -34,7 +33,18 @@ func TestTheSampleFindsAHundredthOfThePreloadThatOneNodeLacks(t *testing.T) {
 		}
 		check.Read(ctx)
 	}, map[string]probetest.Case{
-		"a correct cluster": {Want: "valid a sample of the preloaded values was intact on n1, n2, n3"},
+		"a correct cluster": {Want: "valid .*intact on n1, n2, n3.*3000 reads"},
+		"slow reads": {Want: "valid .*3000 reads", Setup: func(c *probetest.Cluster) {
+			c.OnRequest = func(r *probetest.Request) error {
+				if r.Kind == "get" {
+					r.Delay = 900 * time.Millisecond
+				}
+				return nil
+			}
+		}},
+		"a read is impossible": {Want: "unknown only .* of 1000 preloaded values were read from n2", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.ErrUnsupported, isHit)
+		}},
 		"a stale read that is allowed": {Want: "valid", Setup: func(c *probetest.Cluster) {
 			c.Env.Consistency = consistency.Sequential
 			c.OnRequest = func(r *probetest.Request) error {

@@ -57,8 +57,12 @@ type Check struct {
 
 const (
 	// scratchWrites is the number of writes after a creation, and again before a deletion.
-	scratchWrites    = 8
-	maxDeletedValues = 8 * scratchWrites
+	scratchWrites = 8
+	// recentValues is the number of deleted values that are read before each deletion. The healed cluster is asked for
+	// all of them.
+	recentValues = 8 * scratchWrites
+	// glanceTimeouts is how long the reads before a deletion may take, in timeouts of a request.
+	glanceTimeouts = 4
 )
 
 // Procedure returns the procedure of the fault recreate-group.
@@ -72,7 +76,9 @@ func (c *Check) delete(ctx context.Context, step schedule.Planned) ([]string, er
 	// The deletion would remove any wrong value, so look for one first. Under faults the group need not answer, and a
 	// stale read may return anything.
 	if c.exists && c.ReadsAreLatest() {
-		_ = c.verify(ctx, nodes, c.AnswerTimeout)
+		glancing, cancel := c.Timeouts.WithLimit(ctx, glanceTimeouts*c.AnswerTimeout)
+		_ = c.verify(glancing, nodes, c.deleted[:min(len(c.deleted), recentValues)], c.AnswerTimeout)
+		cancel()
 	}
 	// These values are not read before the deletion, because a read would take them out of a queue.
 	written, err := c.fill(ctx, nodes)
@@ -92,7 +98,6 @@ func (c *Check) delete(ctx context.Context, step schedule.Planned) ([]string, er
 			value.IsDeleted = true
 			c.deleted = slices.Insert(c.deleted, 0, value)
 		}
-		c.deleted = c.deleted[:min(len(c.deleted), maxDeletedValues)]
 	}
 	return []string{"the group " + c.Can.GroupChanges.Scratch + " has accepted writes, and then its deletion"}, nil
 }
@@ -154,7 +159,7 @@ func (c *Check) fill(ctx context.Context, nodes []string) (written []probe.Value
 func (c *Check) AfterHealing(ctx context.Context) {
 	for i := 0; i < len(c.Nodes) && c.exists; i++ {
 		of := probe.Subject{Group: c.Can.GroupChanges.Scratch, Since: c.History.Elapsed()}
-		err := c.verify(ctx, c.NodesFrom(i), c.DemandLimit())
+		err := c.verify(ctx, c.NodesFrom(i), c.deleted, c.DemandLimit())
 		if err == nil {
 			continue
 		}
@@ -165,17 +170,17 @@ func (c *Check) AfterHealing(ctx context.Context) {
 	}
 }
 
-// verify reads both the deleted and the current values, and records what the answers show.
-func (c *Check) verify(ctx context.Context, nodes []string, limit time.Duration) error {
+// verify reads both some deleted values and the current ones, and records what the answers show.
+func (c *Check) verify(ctx context.Context, nodes []string, deleted []probe.Value, limit time.Duration) error {
 	check := func(demand demands.Demand, values []probe.Value) error {
 		of := probe.Subject{Node: nodes[0], Group: c.Can.GroupChanges.Scratch, Since: c.History.Elapsed()}
-		right, err := c.Requests.ReadBack(ctx, nodes, values, limit)
+		right, err := c.Requests.ReadBack(ctx, nodes, slices.Values(values), limit)
 		if probe.IsWrong(err) || err == nil && right > 0 {
 			c.Demands.Record(demand, of, err)
 		}
 		return err
 	}
-	err := check(groupEmptied, c.deleted)
+	err := check(groupEmptied, deleted)
 	if err != nil || c.isUnsure {
 		return err
 	}

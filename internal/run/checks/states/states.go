@@ -39,7 +39,7 @@ func (c Check) Run(ctx context.Context) bool {
 		return c.recordStates(ctx, limit)
 	}).Await(comparing)
 	if !returned {
-		c.Note("the comparison of the states was canceled: some requests did not return")
+		c.LeaveUnchecked("the comparison of the states was canceled: some requests did not return")
 	}
 	c.Recovery.NodeLags = errors.Is(err, errLags)
 	return returned

@@ -54,7 +54,7 @@ func (c *Check) Run(ctx context.Context) {
 		return
 	}
 	c.hasRun = true
-	if !c.Recovery.Healed || c.Demands.AnyUnmet() || !c.MayProbe(ctx) {
+	if c.IsScripted || !c.Recovery.Healed || c.Demands.AnyUnmet() || !c.MayProbe(ctx) {
 		return
 	}
 	read := func(key string) workloads.Op { return workload.FinalReadsOf(key)[0] }
@@ -73,15 +73,14 @@ func (c *Check) demandEach(
 		return true
 	}
 	p := c.newKeyProber(opOf)
-	// The last key may begin at the end of one limit, and then has another one, one for another write, and two further
-	// rounds.
+	// A key has one limit, one for each of two other writes, and two further rounds.
 	allowed := 4 * c.Timeouts.LongestDemand(c.DemandLimit())
 	for range c.Nodes {
 		allowed += 3 * c.Timeouts.Longest(c.lastTryTimeout())
 	}
-	err := c.Await(ctx, allowed, func(ctx context.Context) error {
+	err := c.AwaitSteps(ctx, maxOutages*allowed, func(ctx context.Context, step func()) error {
 		defer p.callers.Close(c.Nodes...)
-		return p.demandAll(ctx, kind, keys)
+		return p.demandAll(ctx, kind, keys, step)
 	})
 	if errors.Is(err, probe.ErrUndecided) && ctx.Err() == nil {
 		c.SetAsideUndecided(err)
@@ -118,21 +117,30 @@ func (c *Check) newKeyProber(opOf func(string) workloads.Op) *keyProber {
 	return p
 }
 
-func (p *keyProber) demandAll(ctx context.Context, kind demands.Demand, keys []oldkeys.Key) error {
+// maxOutages is how often a key is tried if the whole cluster fails each time.
+const maxOutages = 3
+
+// errOutage means that a key has failed together with all others, which are served again now.
+var errOutage = probe.Undecided(grounds.ByGuess("short-outage", "raise --op-timeout if the system is only slow"),
+	"a key failed each time while the whole healed cluster had a short outage", "")
+
+// demandAll calls step after each key that was served.
+func (p *keyProber) demandAll(ctx context.Context, kind demands.Demand, keys []oldkeys.Key, step func()) error {
 	began := p.History.Elapsed()
-	isOver := p.Timeouts.Begin(p.DemandLimit())
-	for i, key := range keys {
-		if isOver() {
-			const subject = "the time did not suffice to try every key whose last requests had failed"
-			return probe.Undecided(grounds.ByFact("slow-keys"), subject, fmt.Sprintf("%d of %d have answered", i, len(keys)))
+	for _, key := range keys {
+		var of probe.Subject
+		err := errOutage
+		for try := 0; try < maxOutages && errors.Is(err, errOutage); try++ {
+			of.Since = p.History.Elapsed()
+			err = p.demand(ctx, key.Name)
 		}
-		of := probe.Subject{Since: p.History.Elapsed()}
-		if err := p.demand(ctx, key.Name); err != nil {
+		if err != nil {
 			if !errors.Is(err, probe.ErrUndecided) {
 				p.Demands.Record(kind, of, err)
 			}
 			return err
 		}
+		step()
 	}
 	p.Demands.Record(kind, probe.Subject{Since: began}, nil)
 	return nil
@@ -160,13 +168,13 @@ func (p *keyProber) demand(ctx context.Context, key string) error {
 	}
 }
 
-// explainOutage is called when the cluster has failed a write of another key too. That clears the key if the outage
-// ends, as after an election. A cluster that stays read-only may be full, but it may also be stuck.
+// explainOutage is called when the cluster has failed a write of another key too. The key gets another try if the
+// outage ends, as after an election. A cluster that stays read-only may be full, but it may also be stuck.
 func (p *keyProber) explainOutage(ctx context.Context) error {
 	err := p.Requests.DemandWrite(ctx, p.nodes, p.DemandLimit())
 	switch {
 	case err == nil:
-		return probe.Undecided(grounds.ByFact("short-outage"), "a key failed while the whole cluster had a short outage", "")
+		return errOutage
 	case errors.Is(err, probe.ErrUndecided):
 		return err
 	}

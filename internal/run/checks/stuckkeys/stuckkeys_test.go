@@ -3,6 +3,7 @@ package stuckkeys
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -37,8 +38,22 @@ func TestAKeyIsAccusedOnlyIfItAloneStaysStuck(t *testing.T) {
 		"only n2 serves it": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
 			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Key == "k1" && r.Node != "n2" })
 		}},
-		"the cluster has a short outage": {Want: "valid .*short outage", Setup: func(c *probetest.Cluster) {
+		"the cluster has a short outage": {Want: "valid .*accepted one", Setup: func(c *probetest.Cluster) {
 			c.Fail(errors.New("no leader"), func(*probetest.Request) bool { return c.History.Elapsed() < 5*time.Second })
+		}},
+		"a short outage hides no stuck key": {Want: "invalid .*each write of k1 failed", Setup: func(c *probetest.Cluster) {
+			c.Fail(errors.New("no leader"), func(r *probetest.Request) bool {
+				return c.History.Elapsed() < 5*time.Second || r.Kind == "put" && r.Key == "k1"
+			})
+		}},
+		"each try of the key causes an outage": {Want: "unknown .*short outage", Setup: func(c *probetest.Cluster) {
+			var until time.Duration
+			c.Fail(errors.New("no leader"), func(r *probetest.Request) bool {
+				if r.Key == "k1" {
+					until = c.History.Elapsed() + 3*time.Second
+				}
+				return c.History.Elapsed() < until
+			})
 		}},
 		"the cluster is read-only": {
 			Want: "unknown .*accepts no other write either",
@@ -56,4 +71,23 @@ func TestAKeyIsAccusedOnlyIfItAloneStaysStuck(t *testing.T) {
 			c.Fail(probetest.ErrHang, func(r *probetest.Request) bool { return r.Kind == "put" && r.Key == "k1" })
 		}},
 	})
+}
+
+func TestSlowKeysHideNoStuckOne(t *testing.T) {
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
+		c.UseRegisters(20)
+		c.Checkers = nil
+		check := &Check{Env: c.Env, Old: &oldkeys.Check{HasRead: true}}
+		for i := range 2 * 1000 {
+			check.Old.Keys.Observe(histories.Operation{F: "write", Key: fmt.Sprint("k", i/2), Type: histories.Info})
+		}
+		c.OnRequest = func(r *probetest.Request) error {
+			r.Delay = 900 * time.Millisecond
+			if r.Key == "k999" {
+				return probetest.ErrHang
+			}
+			return nil
+		}
+		check.Run(ctx)
+	}, map[string]probetest.Case{"the last key is stuck": {Want: "invalid .*each write of k999 failed"}})
 }
