@@ -26,6 +26,7 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/server"
 	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/systems/hashicorp"
 )
 
 const samples = "testdata/samples"
@@ -148,13 +149,26 @@ func TestAnOldPlanKeepsItsValues(t *testing.T) {
 		plan, err := harness.LoadPlan(path)
 		must(t, err)
 		must(t, plan.Save(saved))
-		keeps(t, read(t, path), read(t, saved))
+		want := read(t, path)
+		if plan.System == hashicorp.Library.Name && strings.HasPrefix(want, "# The resolved configuration of a run.") {
+			want = withRelease(want, "v1.7.3") // It was the default when the run was made.
+		}
+		if plan.System == hashicorp.Library.Name {
+			keeps(t, withRelease(want, hashicorp.Library.Release), read(t, saved))
+		} else {
+			keeps(t, want, read(t, saved))
+		}
 		resolved, status := execute(t, nil, "checker", "config", "--config", path)
 		if status != 0 {
 			t.Fatal(resolved)
 		}
-		keeps(t, read(t, path), resolved)
+		keeps(t, want, resolved)
 	})
+}
+
+// withRelease returns a plan that names a release, unless it has one already.
+func withRelease(plan, release string) string {
+	return strings.Replace(plan, `system-version: ""`, "system-version: "+release, 1)
 }
 
 func TestAnOldSystemFileKeepsItsValues(t *testing.T) {
