@@ -38,6 +38,13 @@ func TestAPartThatARunWouldSkipIsRefused(t *testing.T) {
 	}
 }
 
+func TestAMistakeNamesOnlyItsOwnLine(t *testing.T) {
+	_, err := Parse("mine.yaml", []byte(bareSystem+"start: [node]\nenv: {A: [1]}"), ".")
+	if err == nil || !strings.HasPrefix(err.Error(), "mine.yaml: line 5: env: ") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 // manySettings returns a file in which the second value of one setting selects a wrong branch.
 func manySettings(count, wrong int) []byte {
 	var vary, env strings.Builder

@@ -28,6 +28,9 @@ func decode(text []byte, first *document) error {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.KnownFields(true)
 	err := decoder.Decode(first)
+	if first.err != nil {
+		return first.err
+	}
 	if err == nil {
 		err = checkEnd(decoder)
 	}
@@ -109,10 +112,17 @@ type document struct {
 	checksItems bool
 	// hasContent stays false if the document is null, because the decoder does not pass that on.
 	hasContent bool
+	// err is kept here, because the decoder would put the first line of the document in front of the line that it names.
+	err error
 }
 
 // UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
 func (d *document) UnmarshalYAML(decode func(any) error) error {
+	d.err = d.fill(decode)
+	return d.err
+}
+
+func (d *document) fill(decode func(any) error) error {
 	var root Root
 	if err := decode(&root); err != nil {
 		return err
@@ -125,6 +135,9 @@ func (d *document) UnmarshalYAML(decode func(any) error) error {
 		if err := CheckItems(root.Node); err != nil {
 			return err
 		}
+	}
+	if own, decodesItself := d.target.(interface{ UnmarshalYAML(func(any) error) error }); decodesItself {
+		return own.UnmarshalYAML(decode)
 	}
 	return decode(d.target)
 }

@@ -58,7 +58,8 @@ func TestAnEmptyItemOrConditionIsRefusedUnlessARunHasSavedIt(t *testing.T) {
 		"status:\na:":                         "",
 		"x-unused: [~]":                       "",
 	} {
-		if err := Decode([]byte(text), new(map[string]any)); !hasText(err, want) {
+		err := Decode([]byte(text), new(map[string]any))
+		if !hasText(err, want) || err != nil && !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 		if err := DecodeSaved([]byte(text), new(map[string]any)); err != nil {
