@@ -348,7 +348,7 @@
     The faults did not take effect as planned, Too few operations succeeded for a verdict,
     "An observation may be a violation, or a habit of the system", The check, could not decide,
     which a correct system may not survive, "The harness failed: this run is no evidence about the system", The run is,
-    and no checker gives a reason, No violation found]
+    and no checker gives a reason, No violation found, "No violation was found, but the check is incomplete"]
 - check: internal/run/story.steps
   shows: The interval of the step begins before the previous step.
   phrases: [That may have been before the previous step]
