@@ -99,7 +99,7 @@ func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
 		"a wrong answer":             {workload.Name(), checkers.ClassSafety, "n1", 2, "invalid unknown unknown"},
 		"a timeout":                  {"progress", checkers.ClassLiveness, "n1", 2, "unknown unknown unknown"},
 	} {
-		got := lists.Join([]string{doubts.PartRoles, doubts.PartAnswers, ""}, " ", func(part string) string {
+		got := lists.Join([]string{doubts.PartIndexes, doubts.PartRoles, doubts.PartAnswers, ""}, " ", func(part string) string {
 			events := []histories.Event{kill, {Time: time.Minute, Process: histories.Observer, F: histories.Mistaken, Key: part}}
 			run := &checkers.Run{History: events, Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}}}
 			f := checkers.Finding{Class: c.class, Nodes: []string{c.node}, From: c.second * time.Second, To: c.second * time.Second}
@@ -113,8 +113,9 @@ func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
 			}
 			return string(checkers.Overall(j.Results))
 		})
-		if got != c.want {
-			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		// A wrong index explains no finding.
+		if want := "invalid " + c.want; got != want {
+			t.Errorf("%s: got %s, want %s", name, got, want)
 		}
 	}
 }
