@@ -176,8 +176,8 @@ func decodeOwnKeys(text string, plan *harness.Plan) error {
 	return yaml.Unmarshal(own, plan)
 }
 
-// taggedRelease matches the only versions that a record may choose. Any other one could name a directory, or a commit of
-// a stranger's fork.
+// taggedRelease matches the only versions that a record may choose. Any other one could name a directory, or a commit
+// of a stranger's fork.
 var taggedRelease = lazy.Compile(`^v\d+\.\d+\.\d+$`)
 
 // encodeRelease returns the line by which a saved test names its release. The value is empty if it has none.
