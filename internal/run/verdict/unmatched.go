@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"bufio"
+	"cmp"
 	"os"
 	"regexp"
 	"slices"
@@ -14,8 +15,10 @@ import (
 // unmatched returns advice on the selectors of the system file that have found no leader or no term in a run whose
 // cluster has served. unused is one of them that has certainly kept a check from running, or "" if there is none.
 func unmatched(run *rundir.Run, o Options, results []checkers.Result) (advice []string, unused string) {
-	var ok, answers, terms int
-	leaders := make(map[string]bool)
+	var ok, terms int
+	answering := make(map[string]bool)
+	leaders := make(map[string]string) // This is the latest leader of each Raft group.
+	hasNewLeader := false
 	for i := range run.History.Events {
 		e := &run.History.Events[i]
 		if e.Process >= 0 && e.Type == histories.OK {
@@ -24,14 +27,12 @@ func unmatched(run *rundir.Run, o Options, results []checkers.Result) (advice []
 		if e.Status == nil || !e.Status.Up {
 			continue
 		}
-		answers++
-		statuses := []histories.Status{*e.Status}
-		for _, group := range e.Status.EachGroup() {
-			statuses = append(statuses, group.Status)
-		}
-		for _, status := range statuses {
+		answering[e.Node] = true
+		for _, status := range append([]histories.GroupStatus{{Status: *e.Status}}, e.Status.EachGroup()...) {
+			isOfGroup := status.Group != "" || e.Status.Groups == nil
 			if status.Role == "leader" {
-				leaders[e.Node] = true
+				hasNewLeader = hasNewLeader || isOfGroup && cmp.Or(leaders[status.Group], e.Node) != e.Node
+				leaders[status.Group] = e.Node
 			}
 			if status.Term > 0 {
 				terms++
@@ -47,14 +48,16 @@ func unmatched(run *rundir.Run, o Options, results []checkers.Result) (advice []
 			unused = text
 		}
 	}
-	if d := o.Declared; d.StatusLeader != "" && answers > 0 && len(leaders) == 0 {
-		addAdvice(answers >= minSample, "`status.leader` gave true for no node, so no fault can aim at the leader: "+
+	if d := o.Declared; d.StatusLeader != "" && len(answering) > 0 && len(leaders) == 0 {
+		// The leader may be a node that has not answered, and a single node may call itself something else.
+		hasAskedAll := len(answering) > 1 && len(answering) == len(run.Facts.Nodes)
+		addAdvice(hasAskedAll, "`status.leader` gave true for no node, so no fault can aim at the leader: "+
 			"compare "+d.StatusLeader+" with a node's answer to `status`, in which the template finds the fields below "+
 			".Answer")
 	}
-	if d := o.Declared; d.StatusTerm != "" && answers > 0 && terms == 0 {
-		// The first term of a system may be 0, but two leaders need another one.
-		addAdvice(len(leaders) > 1, "`status.term` selected no term in any answer, so terms are not checked: compare "+
+	if d := o.Declared; d.StatusTerm != "" && len(answering) > 0 && terms == 0 {
+		// The first term of a system may be 0, but a new leader needs another one.
+		addAdvice(hasNewLeader, "`status.term` selected no term in any answer, so terms are not checked: compare "+
 			d.StatusTerm+" with a node's answer to `status`")
 	}
 	if o.Declared.LeaderLine && o.LeaderLine != nil && len(run.Logs) > 0 && !anyLineMatches(run.Logs, o.LeaderLine) {

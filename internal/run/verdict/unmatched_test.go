@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +29,7 @@ func TestASelectorThatNeverMatchesGetsAdvice(t *testing.T) {
 	}{
 		{leader, []string{"n1"}, "", "became leader", "", false},
 		{follower, []string{"n1"}, "", "became leader", "`status.leader`", false},
-		{follower, slices.Repeat([]string{"n1"}, minSample), "", "became leader", "`status.leader`", true},
+		{follower, []string{"n1", "n2"}, "", "became leader", "`status.leader`", true},
 		{firstLeader, []string{"n1", "n1"}, "", "became leader", "`status.term`", false},
 		{firstLeader, []string{"n1", "n2"}, "", "became leader", "`status.term`", true},
 		{leader, []string{"n1"}, "", "is now the leader", "`leader-line`", false},
@@ -44,6 +43,7 @@ func TestASelectorThatNeverMatchesGetsAdvice(t *testing.T) {
 			s.add(histories.Event{Process: histories.Observer, Type: histories.Info, Node: node, Status: &c.status})
 		}
 		run := &rundir.Run{History: &histories.History{Events: s.History}, Logs: map[string]string{"n1": log}}
+		run.Facts.Nodes = []string{"n1", "n2"}
 		advice, unused := unmatched(run, Options{
 			LeaderLine: regexp.MustCompile(c.line), Declared: Declared{StatusLeader: "x", StatusTerm: "y", LeaderLine: true},
 		}, []checkers.Result{{Needs: c.needs}})
