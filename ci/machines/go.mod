@@ -3,6 +3,14 @@ module github.com/capsize-raft/capsize/ci/machines
 go 1.27.0
 
 require (
+	github.com/hashicorp/raft v1.8.0
+	// v2.3.1 imports go-metrics/compat, which the go-metrics of raft v1.8.0 no longer has.
+	github.com/hashicorp/raft-boltdb/v2 v2.3.0
+	github.com/lni/dragonboat/v4 v4.0.0-20250723143628-076c7f6497dc
+	google.golang.org/protobuf v1.36.12
+)
+
+require (
 	github.com/DataDog/zstd v1.5.2 // indirect
 	github.com/HdrHistogram/hdrhistogram-go v1.1.2 // indirect
 	github.com/VictoriaMetrics/metrics v1.18.1 // indirect
@@ -48,12 +56,4 @@ require (
 	golang.org/x/exp v0.0.0-20200513190911-00229845015e // indirect
 	golang.org/x/net v0.44.0 // indirect
 	golang.org/x/sys v0.47.0 // indirect
-)
-
-require (
-	github.com/hashicorp/raft v1.8.0
-	// v2.3.1 imports go-metrics/compat, which the go-metrics of raft v1.8.0 no longer has.
-	github.com/hashicorp/raft-boltdb/v2 v2.3.0
-	github.com/lni/dragonboat/v4 v4.0.0-20250723143628-076c7f6497dc
-	google.golang.org/protobuf v1.36.12
 )
