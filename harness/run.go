@@ -127,6 +127,9 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 	if err := plan.resolveSecrets(); err != nil {
 		return RunResult{}, err
 	}
+	if err := checkSecretsOf(planned); err != nil {
+		return RunResult{}, err
+	}
 	source, err := o.readWorkingCopy(ctx, plan)
 	if err != nil {
 		return RunResult{}, err

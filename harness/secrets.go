@@ -22,6 +22,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems/command"
 )
 
@@ -43,7 +45,7 @@ func (p *resolvedPlan) resolveSecrets() error {
 		return &UsageError{Reason: strings.Join(missing, "; ")}
 	}
 	if err := p.ReferToSecrets(); err != nil {
-		return err
+		return &UsageError{Reason: err.Error()}
 	}
 	if p.hasSystemFile() {
 		secrets.Preserve(secrets.ReaderOf(spec.Expected))
@@ -91,6 +93,21 @@ func adoptSecretsOf(spec *command.Spec) error {
 		return err
 	}
 	lastAdopted.Store(spec)
+	return nil
+}
+
+// checkSecretsOf rejects a schedule whose triggers spell out a secret, because a run saves them as they are.
+func checkSecretsOf(planned nemesis.Schedule) error {
+	for _, step := range planned.Steps {
+		for _, trigger := range []*schedule.Trigger{step.When, step.Until} {
+			if trigger == nil {
+				continue
+			}
+			if err := mask.CheckPattern("log", trigger.Log); err != nil {
+				return &UsageError{Reason: "the schedule: " + err.Error()}
+			}
+		}
+	}
 	return nil
 }
 

@@ -9,6 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func TestExecutableTextLosesItsSecretsButAProgramStaysWhole(t *testing.T) {
@@ -41,5 +43,15 @@ func TestAnObviousSecretInASettingIsMaskedWhereverItAppears(t *testing.T) {
 	masked := mask.Text("the node printed value-of-a-secret-setting and value-of-an-ordinary-setting")
 	if strings.Contains(masked, "secret-setting") || !strings.Contains(masked, "ordinary-setting") {
 		t.Errorf("want only the password masked: %s", masked)
+	}
+}
+
+func TestATriggerMustNotSpellOutASecret(t *testing.T) {
+	secrets.Adopt("IN_A_TRIGGER", "invented-for-a-trigger")
+	for pattern, isRefused := range map[string]bool{"login invented-for-a-trigger": true, `login \S+`: false} {
+		err := checkSecretsOf(nemesis.Schedule{Steps: []schedule.Step{{Until: &schedule.Trigger{Log: pattern}}}})
+		if (err != nil) != isRefused {
+			t.Errorf("%s: %v", pattern, err)
+		}
 	}
 }

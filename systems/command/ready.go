@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
@@ -21,7 +22,7 @@ const (
 )
 
 // errNotReady is why a request was not sent to a node.
-var errNotReady = errors.New("the node is not ready")
+var errNotReady = errors.New(answers.NotReady)
 
 func (s *Spec) compileReady() error {
 	if s.Ready == nil {

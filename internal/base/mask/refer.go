@@ -16,7 +16,8 @@ import (
 //
 // An obvious secret is replaced beside its name. Its value, and that of any other known secret, is also replaced where
 // it stands without a name. But if the file has that value where no reference can stand, as in the name of the system,
-// it is a common word that happens to be a password too, and the other places most likely mean that word.
+// it is a common word that happens to be a password too, and the other places most likely mean that word. It is an
+// error if a secret that is no such word stands in a pattern that can have no reference.
 func Refer(text []byte) ([]byte, error) {
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
@@ -33,6 +34,11 @@ func Refer(text []byte) ([]byte, error) {
 	for _, p := range f.patterns {
 		f.set(p, secrets.ReferInPattern(p.text()))
 	}
+	for _, p := range f.rawPatterns {
+		if err := CheckPattern(p.parent.Content[p.child-1].Value, p.text()); err != nil {
+			return nil, err
+		}
+	}
 	for _, p := range f.notes {
 		f.set(p, Text(p.text()))
 	}
@@ -40,6 +46,15 @@ func Refer(text []byte) ([]byte, error) {
 		return text, nil
 	}
 	return yaml.Marshal(&document)
+}
+
+// CheckPattern rejects a pattern that spells out a secret, although its key cannot have a reference.
+func CheckPattern(key, pattern string) error {
+	if referring := secrets.ReferInPattern(pattern); referring != pattern {
+		return fmt.Errorf(`%s: %q would save a secret, and a reference has no effect there: write a pattern such as \S+ `+
+			"in its place", key, referring)
+	}
+	return nil
 }
 
 // The keys of a plan and of a system file, by what their values are.
@@ -51,13 +66,15 @@ var (
 	openMappings = []string{"headers", "vary", "keep", "parts", "aliases", "packages"}
 	// These patterns are applied as their [secrets.HiddenPattern], and so is match under known.
 	patternKeys = []string{"log-pattern", "log-ignore", "expected-errors"}
+	// These patterns and conditions are applied as they are written.
+	rawPatternKeys = []string{"match", "if", "log", "exits", "leader-line", "role-line", "vote-line", "apply-line"}
 )
 
 // file has the scalars of a document, by what can replace a secret in them.
 type file struct {
-	places   []place // are expanded before they are used
-	patterns []place
-	notes    []place // are only read by people
+	places                []place // are expanded before they are used
+	patterns, rawPatterns []place
+	notes                 []place // are only read by people
 	// fixed has all other texts, one in each line.
 	fixed      strings.Builder
 	hasChanged bool
@@ -110,6 +127,9 @@ func (f *file) collect(node *yaml.Node, key string) {
 			f.patterns = append(f.patterns, p)
 		case key == "known" && own == "note":
 			f.notes = append(f.notes, p)
+		case slices.Contains(rawPatternKeys, own) && node.Kind == yaml.MappingNode:
+			f.rawPatterns = append(f.rawPatterns, p)
+			fallthrough
 		default:
 			f.fixed.WriteString(child.Value + "\n")
 		}

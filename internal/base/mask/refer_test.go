@@ -83,6 +83,18 @@ func TestAPasswordThatIsAlsoANameIsReplacedOnlyAsAPassword(t *testing.T) {
 	}
 }
 
+func TestASecretInAPatternThatCanHaveNoReferenceIsRefused(t *testing.T) {
+	for _, line := range []string{
+		"leader-line: 'zq-81v7 leads (\\d+)'", "known: [{kind: any, log: zq-81v7}]", "status: {answers: [{match: zq-81v7}]}",
+	} {
+		_, err := Refer([]byte("env: [ZQ_TOKEN=zq-81v7]\n" + line))
+		if err == nil || strings.Contains(err.Error(), "81v7") || !strings.Contains(err.Error(), "ZQ_TOKEN") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+	refer(t, "env: [ZQ_TOKEN=narwhal]\nleader-line: 'narwhal leads (\\d+)'")
+}
+
 func TestANodeInheritsSettingsButNoSecrets(t *testing.T) {
 	inherits := map[string]bool{
 		"GORACE=halt_on_error=1": true, "RUST_LOG=debug": true, "JAVA_TOOL_OPTIONS=-Xmx1g": true, "TOKEN_TTL=5m": true,

@@ -106,7 +106,9 @@ func MayNeed(pattern string) bool {
 		}
 		value = strings.ToLower(value)
 		isInValue := func(word string) bool { return strings.Contains(value, word) }
-		if strings.Contains(pattern, value) || slices.ContainsFunc(patternWord.FindAllString(pattern, -1), isInValue) {
+		isNumber := strings.Trim(value, "0123456789") == "" && strings.Contains(pattern, `\d`)
+		hasPart := slices.ContainsFunc(patternWord.FindAllString(pattern, -1), isInValue)
+		if isNumber || hasPart || strings.Contains(pattern, value) {
 			return true
 		}
 	}

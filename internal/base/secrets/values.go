@@ -162,7 +162,8 @@ func (v *Values) findShort(text, folded string) (spans []span) {
 		for _, s := range occurrences(folded, value) {
 			before, _ := utf8.DecodeLastRuneInString(text[:s.start])
 			after, _ := utf8.DecodeRuneInString(text[s.end:])
-			if !isWordCharacter(before) && !isWordCharacter(after) {
+			// With the password "root", the path /root/runs must remain one that a user can open.
+			if !isWordCharacter(before) && !isWordCharacter(after) && before != '/' {
 				spans = append(spans, s)
 			}
 		}

@@ -143,7 +143,7 @@ func TestATextWithoutAValueStaysAsItIs(t *testing.T) {
 		v.Add(value)
 	}
 	for _, text := range []string{
-		`gr\u00fdne-wiese 100% &amp \u{ \x \ud834`, "n1", "n12 and an1", "Basic YWRtaW46bjEy", "PW=secret(env:PW)",
+		`gr\u00fdne-wiese 100% &amp \u{ \x \ud834`, "n1", "n12 and an1", "see /n1/db.log", "Basic YWRtaW46bjEy", "PW=secret(env:PW)",
 	} {
 		if got := v.Hide(text); got != text {
 			t.Errorf("%s became %s", text, got)

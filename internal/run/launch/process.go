@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -16,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -46,12 +48,19 @@ func Prepare(
 	process = secrets.Rewrite(process, secrets.Expand)
 	process.Secrets = append(secrets.All(), process.Secrets...)
 	if secrets.HidesAny() || secrets.InUse() {
+		secrets.PreserveResult("not-leader", histories.SaysNotLeader)
 		readers := secrets.Preserve(readersOf(p, can, process.KeepLines)...)
 		if len(process.Secrets) > 0 {
 			process.Readers = lists.Map(readers, func(r secrets.Reader) clusters.LogReader { return clusters.LogReader(r) })
 		}
 	}
 	return process
+}
+
+// errorVocabulary has the patterns by which the checkers tell the errors of operations apart.
+var errorVocabulary = []string{
+	answers.Lost.String(), answers.NotLeader.String(), answers.NotReady, faultspec.InjectedErrorPattern(),
+	regexp.QuoteMeta(startup.ErrUnfinished.Error()), `\b[45]\d\d [A-Z]`, `(?i)cross-device|EXDEV`,
 }
 
 // readersOf returns the patterns that must read the same from a line after its secrets are hidden.
@@ -68,9 +77,7 @@ func readersOf(p *probe.Plan, can *systems.Capabilities, kept []clusters.LogRule
 	for _, entry := range p.Known {
 		readers = append(readers, secrets.ReaderOf(entry.Match), secrets.Reader{Pattern: entry.Log})
 	}
-	vocabulary := append(crashes.Vocabulary(), answers.Lost.String(), answers.NotLeader.String(),
-		faultspec.InjectedErrorPattern())
-	for _, pattern := range lists.Filter(vocabulary, secrets.MayNeed) {
+	for _, pattern := range lists.Filter(append(crashes.Vocabulary(), errorVocabulary...), secrets.MayNeed) {
 		readers = append(readers, secrets.Reader{Pattern: pattern})
 	}
 	return readers

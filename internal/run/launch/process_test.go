@@ -76,3 +76,18 @@ func TestALongLogKeepsVotesAndRestarts(t *testing.T) {
 			strings.Count(got, "\nvoted\n"), strings.Count(got, loglines.Restart), len(got), cut.Bytes)
 	}
 }
+
+func TestAPasswordThatIsAWordOfAnErrorLeavesItsMeaning(t *testing.T) {
+	for _, word := range []string{"leader", "refused", "panic", "space", "assertion"} {
+		secrets.Adopt("A_WORD", word)
+	}
+	Prepare(new(probe.Plan), clusters.Process{}, new(systems.Capabilities), nil)
+	for _, text := range []string{
+		new(histories.NotLeader).Error(), "dial: connection refused", "panic: now", "write: no space left on device",
+		"assertion failed: x",
+	} {
+		if got := secrets.Hide(text + "; password leader"); got != text+"; password "+secrets.Redacted {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
