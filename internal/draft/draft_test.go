@@ -59,6 +59,31 @@ func TestDrafts(t *testing.T) {
 	})
 }
 
+func TestASecretInTheComposeFileItselfBecomesAReference(t *testing.T) {
+	drafted, err := draftOf(t, `== compose.yaml
+services:
+  kv:
+    image: kv
+    deploy: {replicas: 3}
+    command: [kv, --api-key, invented-key, --login=invented-password, --log-level, debug]
+    environment:
+      DB_PASSWORD: invented-password
+      FIRST_URL: https://u:invented-1@a.test
+      SECOND_URL: https://u:invented-2@b.test
+      ADMIN_PASSWORD: kv`)
+	if err != nil || strings.Contains(fmt.Sprint(drafted), "invented") {
+		t.Fatalf("%v: %v", drafted, err)
+	}
+	for _, want := range []string{
+		"secret(env:API_KEY)", "--login=secret(env:DB_PASSWORD)", "secret(env:URL_PASSWORD)@a.test",
+		"secret(env:URL_PASSWORD_2)@b.test", "secret(env:ADMIN_PASSWORD)", "image: kv", "debug",
+	} {
+		if !strings.Contains(drafted.Text, want) {
+			t.Errorf("the draft lacks %s:\n%s", want, drafted.Text)
+		}
+	}
+}
+
 func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
 	const file, service = "== compose.yaml\n", "services: {a: {image: a}}\n"
 	aliases, variables, services := "x-0: &a0 [x, x]\n", "V0=x x\n", "services:\n"

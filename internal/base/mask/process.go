@@ -25,7 +25,13 @@ func Words(words []string) []string { return replaceInWords(lists.Map(words, sec
 
 // ReferInWords is like [Words], but replaces the obvious secrets by references, so that the words can still be used.
 func ReferInWords(words []string) []string {
-	return Words(replaceInWords(words, func(name, value string) string { return secrets.Adopt(variableFor(name), value) }))
+	return Words(ReplaceSecrets(words, secrets.Adopt))
+}
+
+// ReplaceSecrets replaces each obvious secret in the arguments of a command line, or in variables of the form
+// NAME=value. The function gets the value, and the name of an environment variable that could stand for it.
+func ReplaceSecrets(words []string, replace func(variable, value string) string) []string {
+	return replaceInWords(words, func(name, value string) string { return replace(variableFor(name), value) })
 }
 
 func replaceInWords(words []string, replace replacer) []string {

@@ -1,7 +1,7 @@
 // Package compose reads the services of a compose file, and finds the nodes of a cluster among them.
 //
 // [Load] resolves anchors, extends, include, env_file and variables as Compose does, with one exception: it never reads
-// the environment of this process, and it replaces the secrets of environment files by references. Its result can
+// the environment of this process, and it replaces the secrets that it recognizes by references. Its result can
 // therefore be written to a file that will be committed.
 package compose
 
@@ -152,6 +152,7 @@ func load(path string) (*Project, error) {
 		if err != nil {
 			return nil, err
 		}
+		vars.hideWritten(&service)
 		project.Services = append(project.Services, service)
 	}
 	project.Services = secrets.Rewrite(project.Services, vars.finish)

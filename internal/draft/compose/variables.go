@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,6 +28,8 @@ import (
 // placeholder of one word, which survives the splitting of a command.
 type variables struct {
 	values types.Mapping
+	// written has the value of each secret of the compose file itself, by the variable that stands for it.
+	written map[string]string
 	// secretNames has the name of each secret by its value, which other values may contain.
 	secretNames   map[string]string
 	unset         map[string]bool
@@ -48,7 +51,10 @@ func placeholder(kind, name string) string {
 
 // readVariables reads the file .env of a project, or else its example.
 func readVariables(dir string) (*variables, error) {
-	v := &variables{values: types.Mapping{"PWD": dir}, secretNames: make(map[string]string), unset: make(map[string]bool)}
+	v := &variables{
+		values: types.Mapping{"PWD": dir}, written: make(map[string]string), secretNames: make(map[string]string),
+		unset: make(map[string]bool),
+	}
 	for _, name := range []string{".env", ".env.example", ".env.sample"} {
 		found, err := v.readFile(filepath.Join(dir, name), v.values)
 		if err != nil || found {
@@ -122,6 +128,39 @@ func (v *variables) hide(name, value string) string {
 	if secretPlaceholder.MatchString(value) || !isSecret(name, value) {
 		return value
 	}
+	return v.standFor(name, value)
+}
+
+// hideWritten replaces by placeholders the obvious secrets that are written in the compose file itself.
+func (v *variables) hideWritten(s *Service) {
+	inText := func(text string) string { return mask.ReplaceSecrets([]string{text}, v.nameWritten)[0] }
+	for _, named := range []map[string]string{s.Env, s.Build.Args} {
+		for _, name := range slices.Sorted(maps.Keys(named)) {
+			named[name] = strings.TrimPrefix(inText(name+"="+named[name]), name+"=")
+		}
+	}
+	// The words are replaced in place, because an empty command differs from none.
+	copy(s.Entrypoint, mask.ReplaceSecrets(s.Entrypoint, v.nameWritten))
+	copy(s.Command, mask.ReplaceSecrets(s.Command, v.nameWritten))
+	s.Healthcheck = inText(s.Healthcheck)
+}
+
+// nameWritten returns the placeholder for a secret of the compose file. If its variable already stands for another
+// value, the name gets a number.
+func (v *variables) nameWritten(variable, value string) string {
+	if secretPlaceholder.MatchString(value) || unsetPlaceholder.MatchString(value) {
+		return value
+	}
+	name := variable
+	for number := 2; cmp.Or(v.written[name], v.values[name], value) != value; number++ {
+		name = fmt.Sprint(variable, "_", number)
+	}
+	v.written[name] = value
+	return v.standFor(name, value)
+}
+
+// standFor returns the placeholder of a secret, and remembers the value so that its other copies can be replaced.
+func (v *variables) standFor(name, value string) string {
 	if len(value) >= minCopiedSecretBytes {
 		v.secretNames[value] = name
 	}
