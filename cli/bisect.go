@@ -30,8 +30,9 @@ gets variants of the failed test. Your checkout is not changed.
 
   checker bisect runs/latest --good v1.4.0
 
-A commit is named only if its parent passes so many variants that chance cannot
-explain the difference. Otherwise the result is a range of commits.
+A commit is named only if the later commits fail in the same way, and its parent
+passes so many variants that chance cannot explain the difference. Otherwise the
+result is a range of commits.
 
 Exit status: 0 a commit is named, 1 the good commit fails too, 2 a range is left
 or the bad commit does not fail, 3 the harness failed.`,

@@ -28,6 +28,8 @@ type NightFailure struct {
 	Release string `json:"release,omitempty"`
 	// Run is a run of this night that shows it, or else one with its test. It is nil if there was none.
 	Run *NightRun `json:"run,omitempty"`
+	// Tonight is the symptom of Run. If it is zero, that is the first of Symptoms.
+	Tonight Symptom `json:"tonight,omitzero"`
 
 	// Since and SinceCommit are the start and the commit of the night that first found it.
 	Since       time.Time `json:"since"`
@@ -45,6 +47,11 @@ type NightFailure struct {
 	// Origin says which commit has introduced it, with the evidence, or why that is unknown. Culprit is that commit.
 	Origin  string `json:"origin,omitempty"`
 	Culprit string `json:"culprit,omitempty" mask:"-"`
+	// Traced has the symptoms that bisections have followed to Culprit. Without a culprit, it has the one that Variants
+	// count. The other symptoms were joined on weaker grounds, and may come from other commits.
+	Traced []Symptom `json:"traced,omitempty"`
+	// Followed is the commit up to which it is known to have failed without interruption.
+	Followed string `json:"followed,omitempty" mask:"-"`
 
 	// Failed of Tried variants of its test have shown it while it was there.
 	Failed int `json:"failed"`
@@ -58,11 +65,12 @@ type NightFailure struct {
 }
 
 // VariantCounts says how the variants of a failed test have ended with one commit. A variant is inconclusive if it has
-// failed in another way, or has decided nothing.
+// failed in another way, or has decided nothing. It is also similar if it has a symptom of the failure.
 type VariantCounts struct {
 	Failed       int `json:"failed"`
 	Passed       int `json:"passed"`
 	Inconclusive int `json:"inconclusive,omitempty"`
+	Similar      int `json:"similar,omitempty"`
 }
 
 // FailureState is what a night has found out about a failure.
@@ -100,6 +108,11 @@ func (f Failure) Symptom() Symptom {
 // resembles reports whether two symptoms may be of one bug.
 func (s Symptom) resembles(other Symptom) bool {
 	return recurrence.Identity(s).MayShareBug(recurrence.Identity(other))
+}
+
+// looksLike reports whether a reader would call two symptoms the same, whatever their likely causes are.
+func (s Symptom) looksLike(other Symptom) bool {
+	return recurrence.Identity(s).Matches(recurrence.Identity(other))
 }
 
 // SavedTest is the test of a failure, without what belongs to the machine or the checkout of its night.
@@ -142,18 +155,54 @@ func (f *NightFailure) Resembles(other *NightFailure) bool {
 	})
 }
 
-// Join adds the symptoms of another failure of the same bug. If one is worse, it becomes the one that is shown.
+// Shown returns the symptom of the run of the failure.
+func (f *NightFailure) Shown() Symptom { return cmp.Or(f.Tonight, f.Symptoms[0]) }
+
+// Explains reports whether the failure has a commit, to which a bisection has followed a symptom like this one.
+func (f *NightFailure) Explains(s Symptom) bool {
+	return f.Culprit != "" && slices.ContainsFunc(f.Traced, s.resembles)
+}
+
+// Admits reports whether the run or the test of another failure can stand for this one, without making its commit
+// untrue.
+func (f *NightFailure) Admits(other *NightFailure) bool {
+	return f.Culprit == "" || f.Culprit == other.Culprit || f.Explains(other.Shown())
+}
+
+// OriginAt says where the failure comes from, as far as that is known for the night of the commit head.
+func (f *NightFailure) OriginAt(head string) string {
+	switch {
+	case f.Culprit == "" || !f.WasSeen():
+		return f.Origin
+	case len(f.Traced) > 0 && !f.Explains(f.Shown()):
+		return "no commit is named, because it has failed in another way than when it was bisected"
+	case f.Followed != "" && head != "" && f.Followed != head:
+		return fmt.Sprintf("%s; the commits after %.12s are not bisected yet, so they may have replaced it by a bug "+
+			"that looks the same", f.Origin, f.Followed)
+	}
+	return f.Origin
+}
+
+// Join adds the symptoms of another failure of the same bug. If one is worse, it becomes the one that is shown, unless
+// the commit of f does not explain it.
 func (f *NightFailure) Join(other *NightFailure) {
 	first, second := *f, *other
-	if recurrence.Identity(other.Symptoms[0]).IsWorseThan(recurrence.Identity(f.Symptoms[0])) {
+	if recurrence.Identity(other.Symptoms[0]).IsWorseThan(recurrence.Identity(f.Symptoms[0])) && f.Admits(other) {
 		first, second = second, first
+	}
+	if f.Culprit != "" && f.Culprit == other.Culprit {
+		isUntraced := func(s Symptom) bool { return !slices.Contains(f.Traced, s) }
+		f.Traced = slices.Concat(f.Traced, lists.Filter(other.Traced, isUntraced))
 	}
 	f.Title = first.Title
 	f.LikelyCause = first.LikelyCause
 	f.LookAt = first.LookAt
-	f.Run = cmp.Or(first.Run, second.Run)
+	f.Run, f.Tonight = first.Run, first.Tonight
+	if first.Run == nil {
+		f.Run, f.Tonight = second.Run, second.Shown()
+	}
 	f.Also = slices.Concat(first.Also, second.Also)
-	if !slices.Contains(first.Symptoms, second.Symptoms[0]) && second.Title != first.Title {
+	if !slices.ContainsFunc(first.Symptoms, second.Symptoms[0].looksLike) && second.Title != first.Title {
 		f.Also = append(f.Also, second.Title)
 	}
 	f.Also = lists.Union(f.Also, nil)
@@ -162,17 +211,27 @@ func (f *NightFailure) Join(other *NightFailure) {
 }
 
 // isBugOf reports whether a failure belongs to the bug of one that is at least as old.
-func (f *NightFailure) isBugOf(first *NightFailure) bool {
-	if f.Culprit != "" && (first.Culprit != "" || first.Since.Before(f.Since)) {
+func (f *NightFailure) isBugOf(first *NightFailure, isOfSameTest bool) bool {
+	switch {
+	case f.IsOpen() != first.IsOpen() && (isOfSameTest || f.IsFresh()):
+		// A fix has not failed merely because a new bug looks like the old one.
+		return false
+	case f.Culprit != "" && (first.Culprit != "" || first.Since.Before(f.Since)):
 		return f.Culprit == first.Culprit
+	case isOfSameTest:
+		// The night has had a reason to list both.
+		return false
+	case first.Since.Before(f.Since) && f.WasSeen() && !first.WasSeen():
+		// The older one may have been fixed.
+		return false
 	}
 	return f.Resembles(first)
 }
 
-// changedTitle returns the title of the run in which this night has seen an old failure again, unless it is the title
-// of the failure. One bug can fail in several ways, and the summary links to that run.
+// changedTitle returns the title of the run in which this night has seen an old failure again, unless it has the
+// symptom of the failure's title. One bug can fail in several ways, and the summary links to that run.
 func (f *NightFailure) changedTitle() string {
-	if f.State != FailureRemains || f.Run == nil || f.Run.Title == f.Title {
+	if f.State != FailureRemains || f.Run == nil || f.Shown().looksLike(f.Symptoms[0]) {
 		return ""
 	}
 	return f.Run.Title
@@ -236,7 +295,7 @@ func (n *Night) bugs() []group {
 			if younger.Since.Before(older.Since) {
 				older, younger = younger, older
 			}
-			return g.First.System == next.First.System && younger.isBugOf(older)
+			return g.First.System == next.First.System && younger.isBugOf(older, g.First.Title() == next.First.Title())
 		})
 		if i < 0 {
 			groups = append(groups, next)
@@ -253,8 +312,6 @@ func (g *group) add(next group) {
 		merged := *g.Failure
 		merged.Since = next.Failure.Since
 		merged.SinceCommit = next.Failure.SinceCommit
-		merged.Origin = next.Failure.Origin
-		merged.Culprit = next.Failure.Culprit
 		if merged.IsFresh() {
 			merged.State = FailureRemains
 		}
@@ -368,7 +425,7 @@ func (g group) causeAndCommit() []Field {
 		fields = []Field{{"cause", short(oneLine(cause), 400)}, {"hint", f.LookAt}, {"release", f.Release}}
 	}
 	if f.IsOpen() {
-		fields = append(fields, Field{"commit", f.Origin})
+		fields = append(fields, Field{"commit", f.OriginAt(g.First.Commit)})
 	}
 	return lists.Filter(fields, hasValue)
 }

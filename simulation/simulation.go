@@ -218,7 +218,7 @@ func (p *Plan) injects(cluster faults.Cluster) bool {
 func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }
 
 // Test tries the plan with many seeds, on all cores, and fails at the first violation. start starts a node from its
-// disk; it is called again after a kill. The test also fails unless more than half of its seeds are decided.
+// disk; it is called again after a kill. The test also fails if too many of its seeds are undecided.
 //
 // The seeds run in other processes, which have the flags of the test. Their program is this test, built again with
 // hooks in the runtime; the first such build compiles the standard library. With the hooks a seed also chooses the

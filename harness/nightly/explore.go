@@ -144,7 +144,9 @@ func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
 	if !k.isActive() {
 		return
 	}
+	k.followAll(ctx, end)
 	k.sampleAll(ctx, shareOf(end, share))
+	k.followAll(ctx, end) // The variants may have shown further earlier failures.
 	isDue := func(f *reports.NightFailure) bool { return withRare || !isRare(f) }
 	k.trace(ctx, lists.Filter(k.untraced(), isDue), end)
 	if len(k.untraced()) > 0 && !withRare {
@@ -188,9 +190,11 @@ func (k *tracker) explain(ctx context.Context, f *reports.NightFailure, budget t
 	}
 	for _, failure := range found.Failures {
 		smaller := failureOfSearch(failure)
-		if smaller.Run != nil && recurrence.Identity(f.Symptoms[0]).Matches(recurrence.Identity(smaller.Symptoms[0])) {
+		isSameKind := recurrence.Identity(f.Symptoms[0]).Matches(recurrence.Identity(smaller.Symptoms[0]))
+		if smaller.Run != nil && isSameKind && f.Admits(smaller) {
 			k.about(f).frequent = k.frequentRun(f)
 			f.Run = smaller.Run
+			f.Tonight = smaller.Shown()
 			f.Title = smaller.Title
 			f.LikelyCause = cmp.Or(smaller.LikelyCause, f.LikelyCause)
 			f.LookAt = cmp.Or(smaller.LookAt, f.LookAt)

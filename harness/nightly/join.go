@@ -36,7 +36,9 @@ func (k *tracker) noteSearch(e *reports.Exploration) {
 // note adds a failure, unless the test has one like it, and publishes it at once.
 func (k *tracker) note(found *reports.NightFailure) {
 	defer k.save()
-	alike := lists.Filter(lists.Filter(k.record.Failures, found.Resembles), (*reports.NightFailure).IsOpen)
+	alike := lists.Filter(k.record.Failures, func(f *reports.NightFailure) bool {
+		return f.IsOpen() && f.Resembles(found) && !k.isFixed(f)
+	})
 	seen := lists.Filter(alike, (*reports.NightFailure).WasSeen)
 	switch {
 	case len(seen) > 0:
@@ -77,6 +79,7 @@ func (k *tracker) noteUnlike(found *reports.NightFailure) {
 func (k *tracker) begin(f *reports.NightFailure) {
 	f.Since = k.job.record.Started
 	f.SinceCommit = k.record.Commit
+	f.Followed = k.record.Commit
 	f.Good = cmp.Or(k.record.LastCommit, k.record.Commit)
 }
 
@@ -116,7 +119,7 @@ func (k *tracker) merge(f, into *reports.NightFailure) {
 // less time, and a fix fewer passes.
 func (k *tracker) keepMoreFrequent(f *reports.NightFailure) {
 	into := k.listedAs(f)
-	if f.Failed*max(into.Tried, 1) > into.Failed*f.Tried && f.Test.Plan != "" {
+	if f.Failed*max(into.Tried, 1) > into.Failed*f.Tried && f.Test.Plan != "" && into.Admits(f) {
 		k.useTest(f, into)
 		k.about(into).isBisected = false
 	}
@@ -137,9 +140,12 @@ func (k *tracker) useTest(of, into *reports.NightFailure) {
 	k.about(into).frequent = k.frequentRun(of)
 }
 
-// frequentRun returns the run of this night from which a bisection of the failure begins.
-func (k *tracker) frequentRun(f *reports.NightFailure) *reports.NightRun {
-	return cmp.Or(k.about(f).frequent, f.Run)
+// frequentRun returns the run of this night whose test shows the failure most often.
+func (k *tracker) frequentRun(f *reports.NightFailure) sighting {
+	if frequent := k.about(f).frequent; frequent.run != nil {
+		return frequent
+	}
+	return sighting{f.Run, f.Shown()}
 }
 
 // isRare reports whether fewer than one in five variants of a failure are known to fail.
@@ -162,7 +168,8 @@ func missesWrite(f *reports.NightFailure) bool {
 func (k *tracker) joinRelatives() {
 	for _, f := range slices.Clone(k.record.Failures) {
 		if relative := k.about(f).relative; relative != nil && k.listedAs(relative) != f {
-			if relative = k.listedAs(relative); f.Culprit == "" || f.Culprit == relative.Culprit {
+			relative = k.listedAs(relative)
+			if relative.WasSeen() && (f.Culprit == "" || f.Culprit == relative.Culprit) {
 				k.merge(f, relative)
 			}
 		}

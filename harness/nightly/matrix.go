@@ -12,7 +12,6 @@ import (
 	"encoding"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -133,11 +132,12 @@ func newMatrix(file string) *Matrix {
 func Parse(file string, data []byte) (*Matrix, error) {
 	m := newMatrix(file)
 	var document yamlfile.Root
-	if err := yamlfile.Decode(data, &document); err != nil && !errors.Is(err, io.EOF) {
-		return nil, m.syntaxError(err)
+	err := yamlfile.Decode(data, &document)
+	if errors.Is(err, yamlfile.ErrEmpty) {
+		return nil, m.syntaxError(fmt.Errorf("%w; docs/nightly.md describes a matrix", err))
 	}
-	if document.Node == nil {
-		return nil, m.syntaxError(errors.New("the file is empty; docs/nightly.md describes it"))
+	if err != nil {
+		return nil, m.syntaxError(err)
 	}
 	if err := m.checkKeys("matrix", document.Node, reflect.TypeFor[Matrix]()); err != nil {
 		return nil, err

@@ -116,9 +116,30 @@ func openFailures(earlier []earlierTest) []*reports.NightFailure {
 		f.State = reports.FailureUndecided
 		f.Why = "this night has not repeated its test"
 		f.Run = nil
+		f.Tonight = reports.Symptom{}
+		// The records of earlier releases have neither of these fields.
+		f.Followed = cmp.Or(f.Followed, f.SinceCommit)
+		if f.Culprit != "" && len(f.Traced) == 0 {
+			f.Traced = []reports.Symptom{f.Symptoms[0]}
+		}
 	}
 	return failures
 }
+
+// goneFailures returns the failures that some nights have found to be gone, by their systems.
+func goneFailures(nights []storedNight) map[string][]*reports.NightFailure {
+	gone := make(map[string][]*reports.NightFailure)
+	for _, night := range nights {
+		for _, t := range night.Tests {
+			if !night.PullRequest {
+				gone[t.System] = append(gone[t.System], lists.Filter(t.Failures, isGone)...)
+			}
+		}
+	}
+	return gone
+}
+
+func isGone(f *reports.NightFailure) bool { return f.State == reports.FailureGone }
 
 // copyFailures returns failures that can be changed without an effect on the given ones.
 func copyFailures(failures []*reports.NightFailure) []*reports.NightFailure {

@@ -65,6 +65,8 @@ type job struct {
 	deadline time.Time
 	// earlierCommits has the commits of the earlier nights for the title of each test, the latest first.
 	earlierCommits map[string][]string
+	// gone has the failures that earlier nights have found to be gone, by their systems.
+	gone map[string][]*reports.NightFailure
 	// buildTime adds up the nanoseconds for which searches have waited for their builds.
 	buildTime atomic.Int64
 	// tracedStarts has the systems whose failed start has been bisected.
@@ -205,6 +207,7 @@ func (j *job) addTests(ctx context.Context, tests []Test, nights []storedNight, 
 	j.record.Tests = nil
 	heads := make(map[string]workcopy.Head)
 	j.earlierCommits = make(map[string][]string)
+	j.gone = goneFailures(nights)
 	var withFailures int
 	for _, t := range tests {
 		j.prepareOnce(t)

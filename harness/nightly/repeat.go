@@ -130,11 +130,16 @@ func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, coun
 	}
 	r.addKnown(f, found.Known)
 	for _, failure := range found.Failures {
-		if shown := failureOfSearch(failure); f.Resembles(shown) || sharesKind(f, shown) {
+		switch shown := failureOfSearch(failure); {
+		case !f.Resembles(shown) && !sharesKind(f, shown):
+			r.others = append(r.others, otherFailure{shown, failure.Tests})
+		case k.belongsToAnother(f, shown):
+			// A search keeps only the first failure of each kind, so the further ones may be those of f.
+			r.others = append(r.others, otherFailure{shown, failure.Tests})
+			r.doubt = "another failure of the same kind may hide it"
+		default:
 			r.Failed += failure.Tests
 			r.shownBy = cmp.Or(r.shownBy, shown)
-		} else {
-			r.others = append(r.others, otherFailure{shown, failure.Tests})
 		}
 	}
 	for _, suspect := range found.Suspects {
@@ -143,6 +148,12 @@ func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, coun
 	passes, doubt := repeat.Passes(found, wanted(f))
 	r.Passed += passes
 	r.doubt = cmp.Or(r.doubt, doubt)
+}
+
+// belongsToAnother reports whether a failure in the tests of an earlier one is known as that of another bug.
+func (k *tracker) belongsToAnother(f, shown *reports.NightFailure) bool {
+	isOwner := func(other *reports.NightFailure) bool { return other.IsOpen() && hasShown(other, shown.Shown()) }
+	return f.State == reports.FailureUndecided && !isOwner(f) && slices.ContainsFunc(k.record.Failures, isOwner)
 }
 
 // repeat runs the test of an earlier failure and then its variants, until end. It does not declare the failure gone,
@@ -163,6 +174,7 @@ func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.
 	switch {
 	case r.shownBy != nil:
 		k.confirm(f, r.shownBy)
+		k.about(f).reunion.isInOwnTest = true
 		f.Failed += r.Failed
 		f.Tried += r.Decided()
 	case r.accepted != "":
@@ -188,12 +200,15 @@ func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.
 // maxReason bounds the characters of an error in the record of a failure.
 const maxReason = 300
 
-// confirm records that this night has seen an earlier failure again, in the run of found.
+// confirm records that this night has seen an earlier failure again, in the run of found. That stands unless
+// [tracker.follow] shows that found is another bug.
 func (k *tracker) confirm(f, found *reports.NightFailure) {
+	k.about(f).reunion = &reunion{before: *f, found: found}
 	k.say("%s: %s", reports.FailureRemains, f.Title)
 	f.State = reports.FailureRemains
 	f.Why = ""
 	f.Run = found.Run
+	f.Tonight = found.Shown()
 	f.LookAt = found.LookAt // the line may have moved
 	f.IdleNights = 0
 	// The bug was there while those tests passed, so it is rarer than it seemed.

@@ -77,21 +77,37 @@ func (k *tracker) traceOne(ctx context.Context, f *reports.NightFailure, end tim
 	}
 }
 
-// bisect runs one bisection of a failure.
+// bisect runs the next bisection of a failure, which continues the earlier ones if they have asked the same question.
 func (k *tracker) bisect(ctx context.Context, f *reports.NightFailure, end time.Time) (*bisect.Result, error) {
-	budget := time.Until(end).Round(time.Second)
-	k.say("bisecting since %.12s for up to %s: %s", f.Good, budget, f.Title)
-	defer k.remind("bisecting: " + f.Title)()
-	run := k.job.directoryOf(k.frequentRun(f))
-	if question := k.checksumOfQuestion(f); question != f.VariantsOf {
+	if question := k.checksumOfQuestion(f); question != f.VariantsOf || len(f.Traced) == 0 {
+		// The commits after f.Bad have failed another test, or in another way, so they are suspects again.
+		f.Bad = ""
 		f.Variants = nil
 		f.VariantsOf = question
+		f.Traced = []reports.Symptom{f.Shown()}
 	}
-	if err := (bisect.Background{Symptoms: wanted(f).Symptoms, Variants: f.Variants}).Save(run); err != nil {
+	return k.runBisection(ctx, f, f.Good, cmp.Or(f.Bad, k.record.Commit), end,
+		bisect.Background{Followed: recurrence.Identity(f.Traced[0]), Variants: f.Variants})
+}
+
+// runBisection bisects the commits between good and bad with a run of the failure. It takes the test that fails most
+// often only if that has failed in the way that is followed, because it may belong to another bug.
+func (k *tracker) runBisection(
+	ctx context.Context, f *reports.NightFailure, good, bad string, end time.Time, background bisect.Background,
+) (*bisect.Result, error) {
+	budget := time.Until(end).Round(time.Second)
+	k.say("bisecting since %.12s for up to %s: %s", good, budget, f.Title)
+	defer k.remind("bisecting: " + f.Title)()
+	run := k.job.directoryOf(f.Run)
+	if frequent := k.frequentRun(f); background.Followed.MayShareBug(recurrence.Identity(frequent.symptom)) {
+		run = k.job.directoryOf(frequent.run)
+	}
+	background.Symptoms = wanted(f).Symptoms
+	if err := background.Save(run); err != nil {
 		return nil, err
 	}
 	return k.job.runBisection(ctx, call{checker: k.job.Checker, plan: k.test.Plan, say: k.relay}, bisect.Options{
-		Run: run, Good: f.Good, Bad: cmp.Or(f.Bad, k.record.Commit), Budget: budget, BuildTime: maxBuildTime,
+		Run: run, Good: good, Bad: bad, Budget: budget, BuildTime: maxBuildTime,
 	})
 }
 
@@ -109,6 +125,11 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 	}
 	if err == nil {
 		f.Variants = result.Variants
+		f.Traced = []reports.Symptom{result.Followed}
+	}
+	if err == nil && result.Outcome == bisect.NotReproduced {
+		// The next night tries the way in which its own run fails.
+		f.Traced = nil
 	}
 	if err == nil && result.Outcome == bisect.Older {
 		k.goBack(ctx, f, reports.Lines(result.String()))
@@ -120,8 +141,15 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 	case err != nil:
 		f.Origin = fmt.Sprintf("the commits since %.12s could not be bisected: %s", f.Good,
 			text.Short(reports.Lines(err.Error()), maxReason))
+	case result.Outcome == bisect.Found && k.isOfFixedBug(ctx, result):
+		f.Origin = "no commit is named, because its test fails since the commit of an earlier failure that is gone; " +
+			"the fix of that failure is incomplete, or a new bug has taken its place"
+		if f.IsFresh() {
+			f.State = reports.FailureFirstSeen
+		}
 	case result.Outcome == bisect.Found:
 		f.Culprit = result.Commits[0].Hash
+		f.Traced = append(f.Traced, result.Further...)
 		f.Origin = reports.Lines(result.String())
 		if k.isOldElsewhere(func(other *reports.NightFailure) bool { return other.Culprit == f.Culprit }) {
 			f.State = reports.FailureRemains
@@ -145,7 +173,7 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 
 // goBack chooses an older good commit, because the present one has the failure too. evidence says how that is known.
 func (k *tracker) goBack(ctx context.Context, f *reports.NightFailure, evidence string) {
-	repository := git.Client{Dir: search.SourceOf(&k.test.Plan)}
+	repository := k.repository()
 	// After a rebase, the bisection has tested the merge base in place of the good commit.
 	base, _ := repository.Run(ctx, "merge-base", "--end-of-options", f.Good, cmp.Or(f.Bad, k.record.Commit))
 	f.Bad = cmp.Or(base, f.Good)
@@ -173,10 +201,7 @@ func (k *tracker) goBack(ctx context.Context, f *reports.NightFailure, evidence 
 // The steps double instead of leading to the oldest commit at once, because a long history may have other bugs of the
 // same kind, which were fixed long ago.
 func olderCommit(ctx context.Context, repository git.Client, nights []string, failing, found string) string {
-	isOlder := func(commit string) bool {
-		_, err := repository.Run(ctx, "merge-base", "--is-ancestor", "--end-of-options", commit, failing)
-		return err == nil && commit != failing
-	}
+	isOlder := func(commit string) bool { return commit != failing && isAncestor(ctx, repository, commit, failing) }
 	if older := lists.Filter(nights, isOlder); len(older) > 0 {
 		passed := len(nights) - len(older)
 		return older[min(max(passed-1, 0), len(older)-1)]
@@ -193,15 +218,24 @@ func olderCommit(ctx context.Context, repository git.Client, nights []string, fa
 	return ""
 }
 
-// writeTickets adds the guilty commits to the reports of this night's runs.
+// repository returns the repository of the system under test.
+func (k *tracker) repository() git.Client { return git.Client{Dir: search.SourceOf(&k.test.Plan)} }
+
+// isAncestor reports whether a commit is known to be a later one, or one of its ancestors.
+func isAncestor(ctx context.Context, repository git.Client, commit, later string) bool {
+	_, err := repository.Run(ctx, "merge-base", "--is-ancestor", "--end-of-options", commit, later)
+	return err == nil
+}
+
+// writeTickets adds the guilty commits to the reports of those runs of this night whose failures they explain.
 func (k *tracker) writeTickets() {
 	for _, f := range k.record.Failures {
-		for _, run := range []*reports.NightRun{f.Run, k.about(f).frequent} {
-			if f.Culprit == "" || run == nil || !f.WasSeen() {
+		for _, seen := range []sighting{{f.Run, f.Shown()}, k.about(f).frequent} {
+			if seen.run == nil || !f.WasSeen() || !f.Explains(f.Shown()) || !f.Explains(seen.symptom) {
 				continue
 			}
-			if err := bisect.AddToReports(k.job.directoryOf(run), f.Origin); err != nil {
-				k.say("the report of %s does not name its commit: %v", run.Path, err)
+			if err := bisect.AddToReports(k.job.directoryOf(seen.run), f.OriginAt(k.record.Commit)); err != nil {
+				k.say("the report of %s does not name its commit: %v", seen.run.Path, err)
 			}
 		}
 	}
@@ -223,7 +257,7 @@ func (k *tracker) traceStart(ctx context.Context, dir harness.Directory, end tim
 	}
 	k.begin(f)
 	if k.record.LastCommit == "" && f.Good != "" {
-		f.Good = olderCommit(ctx, git.Client{Dir: search.SourceOf(&k.test.Plan)}, nil, f.Good, f.Good)
+		f.Good = olderCommit(ctx, k.repository(), nil, f.Good, f.Good)
 	}
 	// All tests of a system fail alike, so one of them bisects.
 	if _, isTraced := k.job.tracedStarts.LoadOrStore(systemKey(k.test), true); isTraced || f.Good == "" {

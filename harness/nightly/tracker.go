@@ -40,10 +40,20 @@ type failureNotes struct {
 	// These say which steps it has had.
 	isBisected, isExplained, isRetried bool
 	// frequent is the run of the test that fails most often, if that is not the run of the failure.
-	frequent *reports.NightRun
+	frequent sighting
+	// reunion is set from when an earlier failure is seen again until [tracker.follow] has examined that.
+	reunion *reunion
+	// wasMistaken is true if it seemed to be still there, but that has turned out to be another failure.
+	wasMistaken bool
 	// echo is an earlier failure that some of its variants have shown. relative is one with its kind, another form of that
 	// kind, or its hint. joined is the failure of which it has become a symptom.
 	echo, relative, joined *reports.NightFailure
+}
+
+// A sighting is a run of this night with the way in which it has failed.
+type sighting struct {
+	run     *reports.NightRun
+	symptom reports.Symptom
 }
 
 // maxFailures bounds the failures of one test that a night passes on. Further ones only make the test invalid.

@@ -166,6 +166,14 @@ func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*reports
 }
 
 func (b *buggy) bisect(_ context.Context, _ call, o bisect.Options) (*bisect.Result, error) {
+	var background bisect.Background
+	b.must(rundir.ReadJSON(filepath.Join(string(o.Run), rundir.FailureFile), &background))
+	result, err := b.answerBisection(o)
+	result.Followed = reports.Symptom(background.Followed)
+	return result, err
+}
+
+func (b *buggy) answerBisection(o bisect.Options) (*bisect.Result, error) {
 	b.bisections = append(b.bisections, o)
 	time.Sleep(min(b.bisectionTime, o.Budget))
 	if b.newestSuspect != "" {
@@ -184,8 +192,11 @@ func (b *buggy) bisect(_ context.Context, _ call, o bisect.Options) (*bisect.Res
 	}, err
 }
 
-// night runs a night of an hour, and fails unless it has a headline.
-func (b *buggy) night(headline string) (night *reports.Night, dir string) {
+// runNight runs the next night, for an hour unless b has another budget.
+func (b *buggy) runNight(
+	search func(context.Context, string, searchOrder) (*reports.Exploration, error),
+	bisection func(context.Context, call, bisect.Options) (*bisect.Result, error),
+) (night *reports.Night, dir string) {
 	b.t.Helper()
 	time.Sleep(23 * time.Hour)
 	plan := harness.DefaultPlan()
@@ -196,9 +207,16 @@ func (b *buggy) night(headline string) (night *reports.Night, dir string) {
 	matrix.Keep.Nights = cmp.Or(b.keptNights, matrix.Keep.Nights)
 	night, dir, err := Run(b.t.Context(), Options{
 		Matrix: matrix, Only: []string{cmp.Or(b.only, "store-explore")}, Runs: b.runs, Out: &b.out, Checker: "checker",
-		Run: b.run, runSearch: b.search, runBisection: b.bisect,
+		Run: b.run, runSearch: search, runBisection: bisection,
 	})
 	b.must(err)
+	return night, dir
+}
+
+// night runs the next night, and fails unless it has a headline.
+func (b *buggy) night(headline string) (night *reports.Night, dir string) {
+	b.t.Helper()
+	night, dir = b.runNight(b.search, b.bisect)
 	status := harness.StatusInvalid
 	if strings.Contains(headline, "no longer run") || strings.Contains(headline, "undecided") {
 		status = harness.StatusUnknown
@@ -260,8 +278,8 @@ func TestEachFailureIsNewStillThereOrGone(t *testing.T) {
 		b.bugs["loss"] = b.commit()
 		second, _ := b.night("2 failures: 1 new, 1 still there.")
 		if old := second.Tests[0].Failures[0]; !old.Since.Equal(first.Started) || old.SinceCommit != head ||
-			old.Culprit != b.bugs["crash"] || len(b.bisections) != 2 {
-			t.Errorf("after %d bisections the old failure is %+v", len(b.bisections), old)
+			old.Culprit != b.bugs["crash"] || old.Followed != b.bugs["loss"] {
+			t.Errorf("the old failure is %+v", old)
 		}
 
 		delete(b.bugs, "crash")
@@ -452,7 +470,7 @@ func TestTheNextNightContinuesABisectionThatHasLeftARange(t *testing.T) {
 		b.newestSuspect = ""
 		night, _ := b.night("2 failures: 2 still there.")
 		last := b.bisections[len(b.bisections)-1]
-		if len(b.bisections) != 3 || last.Good != good || last.Bad != bad ||
+		if last.Good != good || last.Bad != bad ||
 			night.Tests[0].Failures[1].Culprit != b.bugs["loss"] {
 			t.Errorf("bisections: %+v", b.bisections)
 		}

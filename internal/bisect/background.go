@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"slices"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
@@ -17,11 +18,13 @@ const maxEarlierVariants = 1_000_000
 
 // Background is what the nights know about the failure of a run, beyond that run.
 type Background struct {
-	// Symptoms has all symptoms of the bug. If a bisection looked only for that of the run, the variants with the others
-	// would decide nothing.
+	// Symptoms has all symptoms that the nights have seen together with the failure. A variant with one of them counts if
+	// it has the likely cause of the failure.
 	Symptoms []recurrence.Identity `json:"symptoms"`
-	// Variants has the [Result].Variants of an earlier bisection with the same test and symptoms. A rare bug needs more
-	// variants than a short night can run, so the next one adds to them.
+	// Followed is the way of failing that the bisection follows. If it is zero, that is the one of the run.
+	Followed recurrence.Identity `json:"followed,omitzero"`
+	// Variants has the [Result].Variants of an earlier bisection of the same test, which has followed the same way of
+	// failing. A rare bug needs more variants than a short night can run, so the next one adds to them.
 	Variants map[string]reports.VariantCounts `json:"variants,omitempty"`
 }
 
@@ -37,7 +40,12 @@ func loadBackground(run harness.Directory) (b Background, err error) {
 		return b, nil
 	}
 	maps.DeleteFunc(b.Variants, func(_ string, c reports.VariantCounts) bool {
-		return min(c.Failed, c.Passed, c.Inconclusive) < 0 || max(c.Failed, c.Passed, c.Inconclusive) > maxEarlierVariants
+		counts := []int{c.Failed, c.Passed, c.Inconclusive - c.Similar, c.Similar}
+		return slices.Min(counts) < 0 || slices.Max(counts) > maxEarlierVariants
 	})
+	if b.Followed.Kind == "" {
+		// Nothing says that these variants have failed in one way.
+		b.Variants = nil
+	}
 	return b, err
 }

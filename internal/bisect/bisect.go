@@ -6,6 +6,9 @@
 // of its parents has passed so many variants that chance cannot explain the difference. Otherwise the result is a
 // range.
 //
+// One test can fail for several bugs, of which an older one may have been fixed since. So a variant counts as failed
+// only if it fails in the same way as the run, and a commit is named only if the commits after it fail in that way too.
+//
 // The user's repository is only read.
 package bisect
 
@@ -20,6 +23,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -47,11 +51,11 @@ type Outcome string
 
 // These are the outcomes. Only Found accuses a commit.
 const (
-	// Found means that one commit fails, and that its parents do not.
+	// Found means that one commit and those after it fail, and that its parents do not.
 	Found Outcome = "found"
 	// Range means that the evidence does not suffice to name a commit, even if only one is left.
 	Range Outcome = "range"
-	// Older means that the good commit fails too.
+	// Older means that the good commit and those after it fail too.
 	Older Outcome = "older"
 	// NotReproduced means that the bad commit has not failed, or could not be tested.
 	NotReproduced Outcome = "not-reproduced"
@@ -70,6 +74,13 @@ type Result struct {
 	// BadFailures counts the variants that the bad commit has failed, and GoodPasses those that the good one has passed.
 	BadFailures int `json:"badFailures,omitempty"`
 	GoodPasses  int `json:"goodPasses,omitempty"`
+	// Followed is the way in which a variant had to fail to count.
+	Followed reports.Symptom `json:"followed,omitzero"`
+	// Further has the other mechanisms with which the guilty commit has failed. It is empty if a parent has failed in a
+	// similar way, because they may then come from an older bug.
+	Further []reports.Symptom `json:"further,omitempty"`
+	// WasAbsent is true if some commit has had enough variants to show that it does not fail in that way.
+	WasAbsent bool `json:"wasAbsent,omitempty"`
 	// Variants counts the variants of each commit that was tested with the system file of the run, including those of
 	// the run's [Background].
 	Variants map[string]reports.VariantCounts `json:"variants,omitempty" mask:"-"`
@@ -183,13 +194,15 @@ func (c *budgetClock) pause() (resume func()) {
 // change of the file may be the cause, so a second search gives each commit its own.
 func bisectWith(ctx context.Context, t *tester, commits *history, o Options) *Result {
 	bounds := limitsOf(o.Budget, t.subject.Timing.WallClock)
-	result := newSearch(commits, t.test, bounds, o.Out).runAfter(ctx, t.failure.earlier)
+	result := newSearch(commits, t.test, bounds, o.Out).runAfter(ctx, t.failure.background)
 	if result.Outcome != Older || !t.hasUnusedFile() {
 		return result
 	}
 	fmt.Fprintln(o.Out, "the good commit has another system file, so each commit is now tested with its own")
 	t.preferOwnFiles()
-	second := newSearch(commits, t.test, bounds, o.Out).run(ctx)
+	followed := Background{Followed: recurrence.Identity(result.Followed)}
+	second := newSearch(commits, t.test, bounds, o.Out).runAfter(ctx, followed)
+	second.Variants = nil // A later bisection begins with the system file of its run.
 	if second.Outcome == Older {
 		return second
 	}

@@ -32,6 +32,16 @@ func (s *search) notReproduced(ctx context.Context) *Result {
 
 // conclude returns the result of a search whose bad commit has failed.
 func (s *search) conclude(ctx context.Context) *Result {
+	// A commit that was not tested in time may lack the bug, so the failures before it prove nothing yet.
+	s.findFailing()
+	for later := s.untestedLater(); len(later) > 0; later = s.untestedLater() {
+		s.screened[later[0]] = true
+		s.findFailing()
+	}
+	// Neither do failures that were only similar.
+	for len(s.failing) > 1 && !s.tallies[s.first()].showsWay() {
+		s.failing = s.failing[:len(s.failing)-1]
+	}
 	first := s.first()
 	parents := s.history.parents[first]
 	isCleared := func(commit string) bool { return s.clears(commit, s.tallies[first].Failures()) }
@@ -42,7 +52,7 @@ func (s *search) conclude(ctx context.Context) *Result {
 	switch {
 	case !s.history.has(first):
 		result = s.older()
-	case len(parents) > 0 && lists.All(parents, isCleared) && isConfirmed:
+	case len(parents) > 0 && lists.All(parents, isCleared) && isConfirmed && s.tallies[first].showsWay():
 		result = s.found()
 	default:
 		result = s.rangeOfSuspects(ctx)
@@ -52,7 +62,13 @@ func (s *search) conclude(ctx context.Context) *Result {
 			"up to that one has made the bug more frequent, or has added another of the same kind",
 			short(frequent), s.tallies[frequent]))
 	}
+	if later := len(s.history.after(first)); later > maxLater && result.Outcome != Range {
+		result.Notes = append(result.Notes, fmt.Sprintf("%d of the %d later commits were tested", maxLater, later))
+	}
 	result.Notes = append(result.Notes, s.notesOnSkipped()...)
+	result.WasAbsent = slices.ContainsFunc(slices.Collect(maps.Values(s.tallies)), func(t *tally) bool {
+		return !t.hasBug() && (t.Lacks(s.allFailures()) || t.Similar >= maxSimilar)
+	})
 	return result
 }
 
@@ -77,7 +93,7 @@ func (s *search) notesOnSkipped() (notes []string) {
 // clears reports whether the tests of a commit show that it lacks a bug with the given failures.
 func (s *search) clears(commit string, failures evidence.Share) bool {
 	t := s.tallyOf(commit)
-	return t.isCleared(failures) && !t.MayHide(s.tallies[s.first()].Counts)
+	return t.isCleared(failures) && !t.MayHide(s.tallies[s.first()].Counts) && s.standsOut(commit)
 }
 
 func (s *search) isThorough(commit string) bool { return s.tallyOf(commit).isThorough() }
@@ -116,6 +132,9 @@ func (s *search) found() *Result {
 	result := &Result{
 		Outcome: Found, Commits: []Commit{s.history.commits[first]},
 		Evidence: fmt.Sprintf("commit %s %s, and %s %s", short(first), s.tallies[first], whose, lists.And(passes)),
+	}
+	if lists.All(parents, func(parent string) bool { return s.tallies[parent].Similar == 0 }) {
+		result.Further = s.tallies[first].similarWays
 	}
 	if !lists.All(parents, s.isThorough) {
 		result.Notes = []string{"the time did not suffice to look for a rarer form of the bug in " + whose}

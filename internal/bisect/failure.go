@@ -15,16 +15,15 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A failure is the run whose bug is looked for.
 type failure struct {
 	*trial.Outcome
-	// wanted is what a variant must show to count as failed.
+	// wanted has the symptoms of which a variant must show one to count as failed.
 	wanted recurrence.Failure
-	// earlier has the variants that earlier bisections have run on each commit.
-	earlier map[string]reports.VariantCounts
+	// background says which way of failing is followed, and has the variants of earlier bisections.
+	background Background
 	// tests has the test of the run. If a search has shrunk it, the test before that follows, because shrinking often
 	// makes a failure rarer.
 	tests []trial.Test
@@ -54,13 +53,13 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	if f.Facts.Command != "" {
 		return nil, refuse("the checker cannot repeat %s: use git bisect with its command, %s", run, f.Facts.Command)
 	}
-	background, err := loadBackground(run)
+	f.background, err = loadBackground(run)
 	if err != nil {
 		return nil, err
 	}
 	f.wanted = f.Failure()
-	f.wanted.Symptoms = slices.Concat(f.wanted.Symptoms, background.Symptoms)
-	f.earlier = background.Variants
+	f.wanted.Symptoms = slices.Concat(f.wanted.Symptoms, f.background.Symptoms)
+	f.background.Followed = cmp.Or(f.background.Followed, wayOf(f.Outcome))
 	f.Test, err = trial.LoadTest(run)
 	if err != nil {
 		return nil, fmt.Errorf("read the test of the run: %w", err)
@@ -82,6 +81,13 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 	}
 	return nil, refuse("the run has tested %s, which is not on this machine: run the command in a checkout of that "+
 		"repository", f.checkout)
+}
+
+// wayOf returns the way in which a test has failed, with the mechanism of its likely cause.
+func wayOf(o *trial.Outcome) recurrence.Identity {
+	way := recurrence.IdentityOf(o.Judgement.Kind, o.Judgement.Results)
+	way.Mechanism = string(o.Run.Cause().Mechanism)
+	return way
 }
 
 // beforeShrinking returns the test that a search has shrunk to that of a run, if both runs and the record of the search

@@ -133,3 +133,31 @@ func (h *history) parentsOf(commits []string) (parents []string) {
 	}
 	return parents
 }
+
+// chain returns the bad commit, followed by ever older failing commits. Each is an ancestor of the one before it, and
+// none precedes a commit that interrupts the failure. The last one may be a parent of the history.
+func (h *history) chain(fails, interrupts func(commit string) bool) []string {
+	chain := []string{h.bad}
+	isAncestor := map[string]bool{h.bad: true} // of the last commit in the chain
+	precedesGap := make(map[string]bool)
+	for _, commit := range slices.Concat(h.order, h.parentsOf(h.order)) {
+		if commit != h.bad && isAncestor[commit] && !precedesGap[commit] && fails(commit) {
+			chain = append(chain, commit)
+			isAncestor = map[string]bool{commit: true}
+		}
+		for _, parent := range h.parents[commit] {
+			isAncestor[parent] = isAncestor[parent] || isAncestor[commit]
+			precedesGap[parent] = precedesGap[parent] || precedesGap[commit] || interrupts(commit)
+		}
+	}
+	return chain
+}
+
+// after returns the descendants of a commit, the newest first.
+func (h *history) after(commit string) []string {
+	isAfter := make(map[string]bool)
+	for _, later := range slices.Backward(h.order) {
+		isAfter[later] = slices.ContainsFunc(h.parents[later], func(p string) bool { return p == commit || isAfter[p] })
+	}
+	return lists.Filter(h.order, func(later string) bool { return isAfter[later] })
+}

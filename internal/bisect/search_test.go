@@ -19,12 +19,15 @@ import (
 
 // A behaviour is how the variants of a commit end.
 type behaviour struct {
-	// fails and other are the probabilities of the same failure, and of an inconclusive end.
-	fails, other float64
+	// These are the probabilities of the same failure, of an inconclusive end, and of a failure with another mechanism.
+	fails, other, similar float64
 	// repeats is true if the repeated test fails.
 	repeats bool
 	broken  bool
 }
+
+// lostWrite is the failure that these tests bisect.
+var lostWrite = recurrence.Identity{Kind: "lost-write", Mechanism: "entry-removed"}
 
 // newHistory returns the history that git rev-list has printed.
 func newHistory(good, bad, list string) *history {
@@ -61,13 +64,17 @@ func playAfter(
 		if b.broken {
 			return errors.New("does not build")
 		}
-		t.hasFailedRepetition = b.repeats
+		if b.repeats {
+			t.addFailedRepetition(lostWrite)
+		}
 		for !isDone() && ctx.Err() == nil {
 			switch drawn := random.Float64(); {
 			case drawn < b.other:
 				t.Inconclusive++
 			case drawn < b.other+b.fails:
-				t.Failed++
+				t.addVariant(recurrence.Fails, lostWrite)
+			case drawn < b.other+b.fails+b.similar:
+				t.addVariant(recurrence.Fails, recurrence.Identity{Kind: lostWrite.Kind, Mechanism: "unsynced"})
 			default:
 				t.Passed++
 			}
@@ -79,7 +86,7 @@ func playAfter(
 		}
 		return nil
 	}
-	return newSearch(h, runner, limitsOf(budget, false), io.Discard).runAfter(ctx, earlier)
+	return newSearch(h, runner, limitsOf(budget, false), io.Discard).runAfter(ctx, Background{Followed: lostWrite, Variants: earlier})
 }
 
 // since returns commits that fail at a rate from the guilty one on.
@@ -225,6 +232,96 @@ func TestCommitsThatCouldMisleadABisection(t *testing.T) {
 	}
 }
 
+// Each letter of a history is a commit from 0 on. "." passes, "x" has the bug, "o" has another one with the same
+// symptom, and "b" has both, or one bug that shows in two ways. "r" has the bug, which seldom shows its mechanism.
+func TestOnlyACommitSinceWhichTheSameFailureOccursIsNamed(t *testing.T) {
+	behaviours := map[byte]behaviour{
+		'x': {fails: 0.7}, 'o': {similar: 0.7}, 'b': {fails: 0.3, similar: 0.6}, 'r': {fails: 0.15, similar: 0.85},
+	}
+	for history, want := range map[string]string{
+		".xxxxxxxxxx.xxxxx": "12", // The first bug was fixed.
+		"xxxxxxxxxxxxxxx.x": "16",
+		"xx.xxxxx.xxxx.xxx": "14",
+		"ooooo..xxxxxxxxxx": "7",
+		"ooooobbbbxxxxxxxx": "5",
+		"...bbbbbbbbbbbbbb": "3",
+		"..oooooooxxxxxxxx": string(Range), // The commit 9 may only have changed how an older bug shows.
+		".xxxxooooxxxxxxxx": string(Range),
+		"oooo.rrrrrrrrrrrr": "5",
+		"..ooooooorrrrrrrr": "9",
+		".rrrrrrrrrorrrrrr": "11",
+		"rrrrrrrrrrrrrrrrr": string(Older),
+		"xxxxxxxxxxxxxxxxx": string(Older),
+	} {
+		for seed := range uint64(10) {
+			result := play(linear(), seed, func(n int) behaviour { return behaviours[history[n]] })
+			got := string(result.Outcome)
+			if result.Outcome == Found {
+				got = result.Commits[0].Hash
+			}
+			// Where an older bug fails most tests of the parent, it may hide the failure, so a range is true as well.
+			mayBeHidden := (strings.Contains(history, "ob") || strings.Contains(history, "or")) &&
+				slices.Contains(hashes(result), want)
+			if got != want && !mayBeHidden || result.WasAbsent == (result.Outcome == Older) {
+				t.Errorf("%s, seed %d: got %s (absent: %t), want %s: %s", history, seed, got, result.WasAbsent, want, result)
+			}
+		}
+	}
+}
+
+func TestACommitExplainsFurtherMechanismsOnlyIfItsParentHasNone(t *testing.T) {
+	for parent, want := range map[behaviour]int{{}: 1, {similar: 0.1}: 0} {
+		result := play(linear(), 1, func(n int) behaviour {
+			if n < 5 {
+				return parent
+			}
+			return behaviour{fails: 0.4, similar: 0.6}
+		})
+		if result.Outcome != Found || len(result.Further) != want {
+			t.Errorf("after a parent with %+v: %s explains %v", parent, result, result.Further)
+		}
+	}
+}
+
+func TestABugThatSeldomShowsItsMechanismNeedsNoLongerBudget(t *testing.T) {
+	for seed := range uint64(10) {
+		// These are 120 variants, whereas ten at each of the 12 failing commits would be needed to see the mechanism.
+		result := playAfter(nil, 12*time.Second, linear(), seed, func(n int) behaviour {
+			return map[bool]behaviour{true: {fails: 0.1, similar: 0.9}}[n >= 5]
+		})
+		if !slices.Contains(hashes(result), "5") || seed < 5 && result.Outcome != Found {
+			t.Errorf("seed %d: %s", seed, result)
+		}
+	}
+}
+
+func TestNoBudgetIsSoShortThatTheCommitOfAFixedBugIsNamed(t *testing.T) {
+	const history = ".xxxxxxxxxx.xxxxx"
+	for budget := time.Second; budget < time.Minute; budget += time.Second / 2 {
+		result := playAfter(nil, budget, linear(), 1, func(n int) behaviour {
+			return map[byte]behaviour{'x': {fails: 1}}[history[n]]
+		})
+		if !slices.Contains(hashes(result), "12") {
+			t.Errorf("with %s: %s", budget, result)
+		}
+	}
+}
+
+func TestARunWithoutAMechanismGetsTheFirstOneOfItsVariants(t *testing.T) {
+	plain := recurrence.Identity{Kind: lostWrite.Kind}
+	counted := tally{followed: newTarget(plain)}
+	for _, way := range []recurrence.Identity{plain, lostWrite, {Kind: lostWrite.Kind, Mechanism: "unsynced"}, lostWrite} {
+		counted.addVariant(recurrence.Fails, way)
+	}
+	if want := (recurrence.Counts{Failed: 2, Inconclusive: 2, Similar: 2}); counted.exactCounts() != want {
+		t.Errorf("the counts are %+v, want %+v", counted.exactCounts(), want)
+	}
+	crash := recurrence.Identity{Kind: "crash", Exit: "panic gap", Mechanism: "failed-start"}
+	if !newTarget(crash).matches(recurrence.Identity{Kind: crash.Kind, Exit: crash.Exit}) {
+		t.Error("a crash with the same words does not match")
+	}
+}
+
 func TestABugIsFoundOnEitherSideOfAMergeAndInTheMerge(t *testing.T) {
 	h := newHistory("0", "6", strings.ReplaceAll(">|6|5|\n>|5|2 4|\n>|4|3|\n>|3|0|\n>|2|1|\n>|1|0|\n", "|", "\x00"))
 	for _, failing := range [][]int{{1, 2, 5, 6}, {2, 5, 6}, {3, 4, 5, 6}, {4, 5, 6}, {5, 6}, {6}} {
@@ -287,8 +384,8 @@ func TestAShortBudgetNamesOnlyACommitThatNearlyAlwaysFails(t *testing.T) {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(errBudget)
 		s := newSearch(newHistory("0", "1", ">\x001\x000\x00\n"), nil, limits{}, io.Discard)
+		c.child.exact = c.child.Failed
 		s.tallies = map[string]*tally{"1": &c.child, "0": &c.parent}
-		s.failing = []string{"1"}
 		result := s.conclude(ctx)
 		text := strings.Join(append(result.Notes, result.Evidence), "\n")
 		if result.Outcome != c.outcome || !strings.Contains(text, c.says) {

@@ -237,11 +237,20 @@ func (b *batch) record(o *trial.Outcome, isCounted bool, err error) {
 	if isOfStart && o.Began() {
 		answer = recurrence.Passes
 	}
+	var way recurrence.Identity
+	if answer == recurrence.Fails {
+		way = wayOf(o)
+	}
 	if !isCounted {
-		b.counts.hasFailedRepetition = b.counts.hasFailedRepetition || answer == recurrence.Fails
+		if answer == recurrence.Fails {
+			b.counts.addFailedRepetition(way)
+		}
 		return
 	}
-	b.counts.Add(answer)
+	if b.counts.addVariant(answer, way) {
+		answer = recurrence.FailsOtherwise
+		reason = o.Title() + ", which may have another cause"
+	}
 	if answer != recurrence.Fails && answer != recurrence.Passes {
 		b.counts.example = words.SafeLine(cmp.Or(reason, o.Title()), maxReason)
 	}

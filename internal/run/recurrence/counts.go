@@ -27,7 +27,11 @@ const (
 
 // Counts adds up the answers of the variants of a test with one program. The variants must have new seeds, because a
 // test that has failed before fails again as long as no edit changes the order of events.
-type Counts struct{ Failed, Passed, Inconclusive int }
+type Counts struct {
+	Failed, Passed, Inconclusive int
+	// Similar counts the inconclusive tests that have a symptom of the failure, but have shown it in another way.
+	Similar int
+}
 
 // Add counts a test. Another failure is inconclusive, because it may have struck first.
 func (c *Counts) Add(answer Answer) {
@@ -59,12 +63,13 @@ func (c Counts) Lacks(failures evidence.Share) bool {
 }
 
 // MayHide reports whether the inconclusive tests of a program may be those in which a later one fails. That happens if
-// another bug strikes first in the same situation, and the later program has only mended that one.
+// another bug strikes first in the same situation, and the later program has only mended that one. A single
+// similar failure is reason enough to ask, because one bug can show in several ways.
 func (c Counts) MayHide(later Counts) bool {
 	ofAll := func(c Counts, n int) evidence.Share { return evidence.Share{With: n, Of: c.Decided() + c.Inconclusive} }
 	hasMore := evidence.Fisher(ofAll(c, c.Inconclusive), ofAll(later, later.Inconclusive)) <= hidingSignificance
 	passesMore := evidence.Fisher(ofAll(c, c.Passed), ofAll(later, later.Passed)) <= significance
-	return hasMore && !passesMore
+	return (hasMore || c.Similar > 0) && !passesMore
 }
 
 // PassesNeeded returns how many tests must pass in a row to show that a bug with these counts is gone.
