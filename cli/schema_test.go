@@ -7,6 +7,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -72,6 +73,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 	validate, checkout, seen := validators(t), os.DirFS(".."), make(map[string]int)
 	const shared = "systems/library/store.yaml"      // the second half of the file of each library
 	const partial = "systems/dragonboat/groups.yaml" // replaces some keys of a file
+	withOwnFormats := []string{"ci/bench/planted", "ci/lint", "ci/truth"}
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -79,7 +81,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 		isHidden := name != "." && entry.Name()[0] == '.' // it configures another tool
 		isYAML := path.Ext(name) == ".yaml" || path.Ext(name) == ".yml"
 		switch {
-		case entry.IsDir() && (isHidden || entry.Name() == "runs" || name == "ci/bench/planted" || name == "ci/truth"):
+		case entry.IsDir() && (isHidden || entry.Name() == "runs" || slices.Contains(withOwnFormats, name)):
 			return fs.SkipDir
 		case isHidden || !isYAML || name == shared || name == partial:
 			return nil
