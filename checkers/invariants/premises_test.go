@@ -8,8 +8,8 @@ import (
 func TestALostVoteIsPlacedWhereItFirstShows(t *testing.T) {
 	const voted, restarts = "n1 boot\nn1 persist t=2 vote=n2\n", "n1 boot t=2\n"
 	for script, want := range map[string]string{
-		voted + restarts:                      "boot: lost the vote in a restart",
-		voted + "n1 persist t=2\n" + restarts: "persist: then stored that term without a vote",
+		voted + restarts:                                              "boot: lost the vote in a restart",
+		voted + "n1 persist t=2\n" + restarts:                         "persist: then stored that term without a vote",
 		voted + "n1 persist t=2\nn1 persist t=2 vote=n2\n" + restarts: "boot: lost the vote in a restart",
 		// This trace does not say what each write contains.
 		"n1 boot\nn1 term t=2\nn1 votePersist t=2 cand=n2\nn1 persist t=2\n" + restarts: "boot: no longer had that vote",

@@ -29,14 +29,14 @@ func TestTheWorkloadWhoseReadsShowMostTakesThePlaceOfRegisters(t *testing.T) {
 func TestKeysOfAWorkloadThatTheFileLacksAreRejected(t *testing.T) {
 	const onlySets = "{program: [a], workloads: [set], registers: false"
 	for client, want := range map[string]string{
-		"{program: [a], registers: false}":                                                "client.registers: false needs one of these",
-		"{registers: false, " + unreadQueue + "}":                                         "client.registers: only a program",
-		"{" + unreadQueue + "}":                                                           "or queue: {drain: true}",
-		"{operations: {bank: {}}}":                                                        "client.operations.bank: only a client program",
-		"{program: [a], queue: {drain: true}}":                                            "client.queue: want the workload queue",
-		"{program: [a], workloads: [queue], queue: {keys: -1}}":                           "client.queue.keys: -1",
-		onlySets + ", swaps: true}":                                                       "client.swaps: it applies to registers",
-		onlySets + "}\nmax-value-size: 100":                                               "max-value-size: it applies to registers",
+		"{program: [a], registers: false}":                      "client.registers: false needs one of these",
+		"{registers: false, " + unreadQueue + "}":               "client.registers: only a program",
+		"{" + unreadQueue + "}":                                 "or queue: {drain: true}",
+		"{operations: {bank: {}}}":                              "client.operations.bank: only a client program",
+		"{program: [a], queue: {drain: true}}":                  "client.queue: want the workload queue",
+		"{program: [a], workloads: [queue], queue: {keys: -1}}": "client.queue.keys: -1",
+		onlySets + ", swaps: true}":                             "client.swaps: it applies to registers",
+		onlySets + "}\nmax-value-size: 100":                     "max-value-size: it applies to registers",
 		"{program: [a], workloads: [queue], queue: {keys: 1}}\ngroups: 2\ngroup-by: hash": "want no group-by",
 	} {
 		_, err := Parse("x.yaml", []byte(withoutClient+"client: "+client), ".")

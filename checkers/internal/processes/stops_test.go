@@ -45,8 +45,8 @@ func TestTheOutputDecidesWhetherAFailingDiskExplainsAStop(t *testing.T) {
 		rust + "assertion failed: applied <= commit":                                                        check.Invalid,
 		"OSError: [Errno 5] x\nAttributeError: None has no attribute 'close'":                               check.Invalid,
 		"panic: assertion failed: commit index 12 is beyond the last entry 9 in storage":                    check.Invalid,
-		"tocommit is out of range":                    check.Invalid,
-		"no space left on device\nSegmentation fault": check.Invalid,
+		"tocommit is out of range":                                                                          check.Invalid,
+		"no space left on device\nSegmentation fault":                                                       check.Invalid,
 	} {
 		run := checktest.ExcusedRun(t, output, slices.Insert(checktest.StepOf("disk"), 1, checktest.ExitEvent(15, 2, strings.Split(output, "\n")...)))
 		if results := judging.JudgeAll(t.Context(), run, []check.Checker{new(Exits), new(Logs)}); results[0].Verdict != want || judging.Overall(results) != want {
