@@ -17,8 +17,8 @@ import (
 )
 
 var (
-	unknownKey = lazy.Compile(`^(line \d+: )field (.+) not found in type (\S+)$`)
-	wrongValue = lazy.Compile("^(line \\d+: )cannot construct !!(\\w+)(?: `(.*)`)? into (.+)$")
+	unknownKey = lazy.Compile(`^field (.+) not found in type (\S+)$`)
+	wrongValue = lazy.Compile("^cannot construct !!(\\w+)(?: `(.*)`)? into (.+)$")
 )
 
 // InYAML explains why a YAML file could not be decoded into a value of that type.
@@ -26,26 +26,37 @@ func InYAML(err error, decoded reflect.Type) error {
 	if errors.Is(err, io.EOF) {
 		return errors.New("the file is empty")
 	}
-	var typeError *yaml.TypeError
-	if !errors.As(err, &typeError) {
+	failures, isMismatch := errors.AsType[*yaml.LoadErrors](err)
+	if !isMismatch {
 		return err
 	}
 	types := make(map[string]reflect.Type)
 	collectTypes(types, decoded)
-	texts := make([]string, len(typeError.Errors))
-	for i, text := range typeError.Errors {
-		texts[i] = text
-		if m := unknownKey.FindStringSubmatch(text); m != nil && types[m[3]] != nil {
-			texts[i] = fmt.Sprintf("%sunknown key %q; %s", m[1], m[2], Suggest(m[2], keys(types[m[3]])))
-		}
-		if m := wrongValue.FindStringSubmatch(text); m != nil {
-			texts[i] = fmt.Sprintf("%s%s, want %s", m[1], describeValue(m[2], m[3]), describeType(m[4], types))
-			if m[2] == "str" && fitsWithoutQuotes(m[3], m[4]) {
-				texts[i] += " without quotes"
-			}
+	texts := make([]string, len(failures.Errors))
+	for i, failure := range failures.Errors {
+		texts[i] = reword(failure.Message, types)
+		if failure.Mark.Line > 0 {
+			texts[i] = fmt.Sprintf("line %d: %s", failure.Mark.Line, texts[i])
 		}
 	}
 	return errors.New(strings.Join(texts, "; "))
+}
+
+// reword replaces the Go types in a message of the decoder.
+func reword(message string, types map[string]reflect.Type) string {
+	if m := unknownKey.FindStringSubmatch(message); m != nil && types[m[2]] != nil {
+		return fmt.Sprintf("unknown key %q; %s", m[1], Suggest(m[1], keys(types[m[2]])))
+	}
+	m := wrongValue.FindStringSubmatch(message)
+	if m == nil {
+		return message
+	}
+	tag, value, goType := m[1], m[2], m[3]
+	message = fmt.Sprintf("%s, want %s", describeValue(tag, value), describeType(goType, types))
+	if tag == "str" && fitsWithoutQuotes(value, goType) {
+		message += " without quotes"
+	}
+	return message
 }
 
 // fitsWithoutQuotes reports whether a text would be a value of a Go type if it had no quotes. The decoder shortens a
