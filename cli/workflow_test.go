@@ -113,7 +113,7 @@ func TestOnGitLabTheRecordReachesAnotherRunnerAndAMergeRequest(t *testing.T) {
 		t.Errorf("the jobs had the nights %q, want %q", got, want)
 	}
 	want := "1, 2, 6"
-	for _, night := range strings.Fields("a b c d e f g") {
+	for night := range strings.FieldsSeq("a b c d e f g") {
 		refusesDuplicates.Store(night != "e") // The group may change its mind.
 		want += ", " + night
 		if got := job(night, scheduled...); got != want {

@@ -54,7 +54,7 @@ known: [{kind: crash, match: lost invented-11}]
 		t.Errorf("the saved file means %v", got)
 	}
 	names := secrets.VariablesIn(referring)
-	for _, want := range strings.Fields("ADMIN_PASSWORD URL_PASSWORD JOB_TOKEN AUTHORIZATION A_TOKEN A_TOKEN_2") {
+	for want := range strings.FieldsSeq("ADMIN_PASSWORD URL_PASSWORD JOB_TOKEN AUTHORIZATION A_TOKEN A_TOKEN_2") {
 		if !slices.Contains(names, want) {
 			t.Errorf("%s is not among %q", want, names)
 		}
