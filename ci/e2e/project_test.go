@@ -54,7 +54,7 @@ func TestFromAnEmptyRepositoryToAFailingNightlyJob(t *testing.T) {
 		if status, summary := p.gitHubJob("pull-request"); status != 0 {
 			t.Errorf("the job for a pull request ends with %d:\n%s\n%s", status, summary, &p.log)
 		}
-		asUser := regexp.MustCompile(fmt.Sprintf(`^--reuid=%d .* -- touch installed\n`, os.Getuid()))
+		asUser := regexp.MustCompile(fmt.Sprintf(`^--reuid=%d .* -- printenv TMPDIR\n`, os.Getuid()))
 		if calls := read(t, filepath.Join(p.dir, "setpriv.log")); !asUser.MatchString(calls) {
 			t.Errorf("the install command did not run as the job's user: %q", calls)
 		}
@@ -126,7 +126,8 @@ func newProject(t *testing.T, platform string, build bool) *project {
 	}
 	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", filepath.Join(init.Dir, "mystore"), "./testdata/mystore")
 	system := filepath.Join(init.Dir, "my store.yaml")
-	write(t, system, gaps.WithExamples(read(t, system))+"\ninstall: [touch, installed]\n")
+	// This command fails if the job has lost the variable to sudo.
+	write(t, system, gaps.WithExamples(read(t, system))+"\ninstall: [printenv, TMPDIR]\n")
 	// Few requests, so that the test needs little of the machine.
 	write(t, filepath.Join(init.Dir, "capsize.yaml"), "nodes: 3\nrate: 200\nmin-ok: 5\nready-limit: 1m\n")
 	return &project{t: t, dir: init.Dir, env: []string{
