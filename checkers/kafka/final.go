@@ -80,9 +80,9 @@ func (c *check) collectFinal(op *histories.Operation) {
 	}
 }
 
-// hasShrunk reports whether a message was polled, but the final polls found the log to end before it on every node. A
-// log may drop its oldest messages, but not its newest. That is no proof of a loss, because a node may show a message
-// late, and the final polls wait only for messages that no client has polled.
+// hasShrunk reports whether a message was polled, but the final polls found the log to end before it on every node.
+// That is no proof of a loss, because a node may show a message late, and the final polls wait only for messages that
+// no client has polled.
 func (l *log) hasShrunk() bool {
 	return l.reread != nil && l.highest >= l.finalEnd && l.furthest.Returned < l.reread.Invoked
 }

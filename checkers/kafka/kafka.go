@@ -89,6 +89,10 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	case len(shrunk) > 0:
 		result.Summary = fmt.Sprintf("no final poll returned the message at offset %d of %s, which an earlier poll had "+
 			"returned, so it may be lost: %s", c.logs[shrunk[0]].highest, shrunk[0], result.Summary)
+	case c.dropped != nil:
+		result.Summary = fmt.Sprintf("a poll began behind the message at offset %d of %s, which an earlier poll had "+
+			"returned, so it is lost unless the log drops old messages on purpose: %s", c.dropped.offset, c.dropped.key,
+			result.Summary)
 	case c.unpolled > 0:
 		result.Summary = "no final polls show whether the last messages are lost: " + result.Summary
 	default:
@@ -120,6 +124,8 @@ type check struct {
 	// proofs has the indeterminate transactions that have committed, each with one of its messages that was polled.
 	proofs   map[*histories.Operation]entry
 	unpolled int // acknowledged messages that may be lost or not
+	// dropped is the first polled message that a later poll has left out at its beginning. It is nil if there is none.
+	dropped *entry
 }
 
 // log is what is known about the log of a key.

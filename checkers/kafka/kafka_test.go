@@ -126,7 +126,7 @@ func TestEachViolationIsFoundBesideWhatIsAllowed(t *testing.T) {
 // lenient accepts a history whose last messages were never polled, so that a test needs no final polls.
 var lenient = Checker{Limits: checkers.Limits{AllowIncomplete: true}}
 
-func TestALogWhoseLastMessageIsGoneAtTheEndIsNotValid(t *testing.T) {
+func TestALogThatLacksAPolledMessageAtTheEndIsNotValid(t *testing.T) {
 	const (
 		polled = two + `2 poll ok [["poll","k",0]] [["poll","k",[0,5]],["poll","k",[3,6]]]` + "\n"
 		short  = `*3 poll ok [["poll","k",0]] [["poll","k",[0,5]],["poll","k",null]]` + "\n"
@@ -140,7 +140,8 @@ func TestALogWhoseLastMessageIsGoneAtTheEndIsNotValid(t *testing.T) {
 		"with the whole log":           {`*3 poll ok [["poll","k",0]] [["poll","k",null]]`, checkers.Unknown},
 		"nothing new has arrived":      {`*3 poll ok [["poll","k",null]] [["poll","k",null]]`, checkers.Valid},
 		"on a node that lags":          {whole + short, checkers.Valid},
-		"the oldest one is dropped":    {`*3 poll ok [["poll","k",0]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Valid},
+		"the oldest one is dropped":    {`*3 poll ok [["poll","k",0]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Unknown},
+		"only newer ones are polled":   {`*3 poll ok [["poll","k",1]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Valid},
 		"the poll ends before the log": {`*3 poll ok [["poll","k",0]] [["poll","k",[0,5]]]`, checkers.Valid},
 	} {
 		result := Checker{}.Check(t.Context(), &checkers.Run{History: historyOf(t, polled+c.final)})

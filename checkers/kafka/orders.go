@@ -118,8 +118,8 @@ func startOf(op *histories.Operation, key string) (from int64, isGiven bool) {
 	return 0, false
 }
 
-// checkStart compares the first message of a poll with the offset that it has asked for. The poll may begin later only
-// if the log may have dropped the messages in between, which it may do once some client has polled them.
+// checkStart compares the first message of a poll with the offset that it has asked for. A poll that begins later is no
+// proof of a loss if some client had already polled the messages in between, because a log may drop those on purpose.
 func (c *check) checkStart(first position, from int64) {
 	key, l := first.key, c.logs[first.key]
 	core := []histories.Operation{only(*first.op, key, first.message)}
@@ -132,10 +132,14 @@ func (c *check) checkStart(first position, from int64) {
 	end, _ := slices.BinarySearch(l.offsets, first.offset)
 	for _, offset := range l.offsets[begin:end] {
 		// A message that is never polled is reported as lost.
-		if poll := l.polls[l.at[offset][0]].earliest; poll != nil && poll.Invoked > first.op.Returned {
+		polled := l.polls[l.at[offset][0]]
+		if polled.earliest != nil && polled.earliest.Invoked > first.op.Returned {
 			c.found.Add("skipped messages", core, "process %d polled %s from offset %d, and got offset %d but not offset %d",
 				first.op.Process, key, from, first.offset, offset)
 			return
+		}
+		if polled.successful != nil && c.dropped == nil {
+			c.dropped = &entry{key: key, offset: offset}
 		}
 	}
 }
