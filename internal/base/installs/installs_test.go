@@ -232,6 +232,20 @@ func TestTheNextBuildGivesBackTheTimesThatAKilledOneHasLent(t *testing.T) {
 	}
 }
 
+func TestATimeIsGivenBackAlsoIfTheFileSystemHasRoundedIt(t *testing.T) {
+	lent := time.Date(2020, 1, 2, 3, 4, 5, 678_912_345, time.UTC)
+	for modified, want := range map[time.Time]bool{
+		lent:                            true,
+		lent.Truncate(time.Second):      true,
+		lent.Add(-3 * time.Millisecond): false, // The kernel dates an edit by a clock that lags by up to a tick.
+		lent.Add(time.Millisecond):      false,
+	} {
+		if got := (loan{Lent: lent}).isOpen(modified); got != want {
+			t.Errorf("isOpen(%v) = %t, want %t", modified, got, want)
+		}
+	}
+}
+
 func FuzzJournal(f *testing.F) {
 	f.Add([]byte(`[{"Path":"missing","Own":"2001-02-03T04:05:06Z","Lent":"2002-02-03T04:05:06Z"}]`))
 	f.Fuzz(func(t *testing.T, text []byte) {

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"syscall"
 	"time"
 
@@ -21,6 +22,17 @@ import (
 type loan struct {
 	Path      string
 	Own, Lent time.Time
+}
+
+// resolutions has the units to which common file systems round a time down.
+var resolutions = []time.Duration{
+	time.Nanosecond, 100 * time.Nanosecond, time.Microsecond, time.Millisecond, 10 * time.Millisecond, time.Second,
+	2 * time.Second,
+}
+
+// isOpen reports whether the time of a file's last change is still the lent one.
+func (l loan) isOpen(modified time.Time) bool {
+	return slices.ContainsFunc(resolutions, func(unit time.Duration) bool { return modified.Equal(l.Lent.Truncate(unit)) })
 }
 
 // fileTimes lends new times to the files of one checkout. It keeps the open loans in a journal, so that the next build
@@ -38,33 +50,48 @@ func (t fileTimes) lend(ctx context.Context, paths []string) (giveBack func() er
 	if err != nil {
 		return nil, err
 	}
-	var loans []loan
+	loans, err := loansFor(paths, time.Now())
 	giveBack = func() error {
 		defer unlock()
 		return t.settle(loans)
 	}
-	now := time.Now()
-	for _, path := range paths {
-		before, err := os.Lstat(path)
-		if errors.Is(err, fs.ErrNotExist) || err == nil && !before.Mode().IsRegular() {
-			continue
-		}
-		if err == nil {
-			err = os.Chtimes(path, time.Time{}, now)
-		}
-		if err != nil {
-			return nil, errors.Join(err, giveBack())
-		}
-		// The file system may have rounded the time.
-		if after, err := os.Lstat(path); err == nil {
-			loans = append(loans, loan{Path: path, Own: before.ModTime(), Lent: after.ModTime()})
-		}
+	if err == nil {
+		err = t.open(loans)
 	}
-	err = files.Replace(t.journal, 0o644, func(w io.Writer) error { return json.MarshalWrite(w, loans) })
 	if err != nil {
 		return nil, errors.Join(err, giveBack())
 	}
 	return giveBack, nil
+}
+
+// loansFor returns a loan of a time for each regular file among some paths.
+func loansFor(paths []string, lent time.Time) (loans []loan, err error) {
+	for _, path := range paths {
+		info, err := os.Lstat(path)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return nil, err
+		case info.Mode().IsRegular():
+			loans = append(loans, loan{Path: path, Own: info.ModTime(), Lent: lent})
+		}
+	}
+	return loans, nil
+}
+
+// open gives the files their lent times. The journal comes first, so that a kill at any point leaves no changed time
+// that it lacks.
+func (t fileTimes) open(loans []loan) error {
+	err := files.Replace(t.journal, 0o644, func(w io.Writer) error { return json.MarshalWrite(w, loans) })
+	if err != nil {
+		return err
+	}
+	for _, l := range loans {
+		if err := os.Chtimes(l.Path, time.Time{}, l.Lent); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // recover gives back the times that a killed process has lent. It waits for a process that is still building.
@@ -91,7 +118,7 @@ func (t fileTimes) settle(loans []loan) error {
 	var failures []error
 	for _, l := range loans {
 		info, err := os.Lstat(l.Path)
-		if err != nil || !info.ModTime().Equal(l.Lent) {
+		if err != nil || !l.isOpen(info.ModTime()) {
 			continue
 		}
 		if err := os.Chtimes(l.Path, time.Time{}, l.Own); err != nil {
