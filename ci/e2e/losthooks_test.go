@@ -46,15 +46,15 @@ var libraryChanges = []libraryChange{
 		"$0 indexes: struct{ committed, applying, applied uint64 }{firstIndex - 1, firstIndex - 1, firstIndex - 1},\n",
 		`\b(l|raftLog|raftlog)\.(committed|applying|applied)\b`, "$1.indexes.$2",
 	}},
-	{name: "hidden votes", library: hashicorp.Library, lost: "the invariants of votes", rewrites: []string{
+	{name: "hidden votes", library: hashicorp.Library, lost: "the invariants of votes", status: 2, rewrites: []string{
 		`(?s)(func \(r \*Raft\) requestVote\(.*?)rpc\.Respond\(`, "var respond = (*RPC).Respond\n${1}respond(&rpc, ",
 	}},
-	{name: "hidden commits", library: hashicorp.Library, lost: "the invariants of commits", rewrites: []string{
+	{name: "hidden commits", library: hashicorp.Library, lost: "the invariants of commits", status: 2, rewrites: []string{
 		`r\.setCommitIndex\(commitIndex\)`, "commit(&r.raftState, commitIndex)",
 		`\ntype Raft struct`, "\nvar commit = (*raftState).setCommitIndex$0",
 	}},
 	{
-		name: "hidden entries", library: hashicorp.Library,
+		name: "hidden entries", library: hashicorp.Library, status: 2,
 		lost: "leader's view of followers (I18), membership (I15), snapshots (I14), state machine safety (I11), the " +
 			"invariants of commits and the invariants of logs",
 		rewrites: []string{
@@ -79,7 +79,7 @@ func TestAChangedLibraryLosesOnlyTheChecksOfItsLostHooks(t *testing.T) {
 			}
 			rewriteFiles(t, dir, change.rewrites)
 			budget := "--budget=40s"
-			if change.status != 0 {
+			if change.status == 1 {
 				budget = "--budget=2m"
 			}
 			c := newChecker(t, "simulate", "--system", name, "--system-version", dir, "--known=shipped", budget, "--shrink=0")

@@ -140,9 +140,9 @@
     - "virtual: cgo cannot be simulated, so"
     - "virtual: newSystem adds NeedsPackage(status.command, line)"
 - allowed-by: >-
-    The user has asked for no traces and for no comparison of states, since the system file has neither `trace` nor
-    `state`. Capsize adds these checks by itself where the source of a library allows it, and the verdict claims only
-    those that have run. A saved test is unknown if its failure needs a lost hook.
+    The user has chosen a fork or a release for which the manual promises no hooks, and the system file has neither
+    `trace` nor `state`. If a working copy has lost a hook, its search is unknown unless `require-complete` is false.
+    A single run claims only the checks that have run, and a saved test is unknown if its failure needs a lost hook.
   notes:
     - "libraries: Raft's invariants are not observed in"
     - "libraries: The check of"

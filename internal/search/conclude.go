@@ -5,10 +5,12 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -26,6 +28,8 @@ type conclusion struct {
 	ignoresIndexes bool
 	// hasPreloaded is true if a test has begun with a large state.
 	hasPreloaded bool
+	// repeatsFailure is true if the tests are variants of one that has failed.
+	repeatsFailure bool
 }
 
 // conclude adds the coverage, the verdict and the advice to the result. interrupted is true if the caller has cancelled
@@ -33,6 +37,10 @@ type conclusion struct {
 func (c *conclusion) conclude(interrupted bool) {
 	if problem := c.ledger.storage.problem(); problem != "" {
 		c.ledger.tally.Obstruct(harness.StatusUnknown, problem)
+	}
+	if lost := c.checksLostByChange(); len(lost) > 0 {
+		c.ledger.tally.Obstruct(harness.StatusUnknown, "The working copy has lost the checks of "+lists.And(lost)+
+			"; to accept that, pass --require-complete=false")
 	}
 	result := &c.ledger.result
 	result.Coverage = c.ledger.coverage.Result(c.subject.Scope())
@@ -51,6 +59,18 @@ func (c *conclusion) conclude(interrupted bool) {
 	if len(result.Failures) == 0 && result.Calibration != nil {
 		result.Advice = c.advice()
 	}
+}
+
+// checksLostByChange returns the checks whose hooks do not fit a working copy, unless the user accepts an incomplete
+// check. The change that has removed a hook is the code that most needs its check. The variants of a failure only ask
+// whether that recurs, so package recurrence decides which lost checks matter to them.
+func (c *conclusion) checksLostByChange() []string {
+	required := c.subject.Plan.RequireComplete
+	isAccepted := required != nil && !*required
+	if c.subject.Described.WorkingCopy == nil || c.repeatsFailure || isAccepted {
+		return nil
+	}
+	return lists.Filter(c.ledger.result.LostChecks, libraries.Judges)
 }
 
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.

@@ -472,6 +472,7 @@ func (s *search) conclusion() *conclusion {
 		undecidedRules: s.driver.rules.Undecided(),
 		ignoresIndexes: s.runner.ignoresIndexes.Load(),
 		hasPreloaded:   s.driver.drawn.HasPreloaded(),
+		repeatsFailure: s.options.Near,
 	}
 }
 

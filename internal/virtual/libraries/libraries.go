@@ -91,6 +91,15 @@ func Unobserved(lostChecks []string) (lost []invariants.Invariant) {
 	return lost
 }
 
+// Judges reports whether a lost check is one that looks for violations. The other hooks only recognize open bugs, so
+// their loss cannot hide a violation.
+func Judges(check string) bool {
+	isOfHook := func(l library) bool {
+		return slices.ContainsFunc(l.hooks, func(h edit.Hook) bool { return h.Check == check })
+	}
+	return check == stateMachines || slices.ContainsFunc(known, isOfHook)
+}
+
 // extraHook returns a hook that only one invariant needs. onPanic must discard the records that the hook makes.
 func extraHook(library string, serves invariants.Invariant, onPanic string, edits ...edit.Edit) edit.Hook {
 	note := "The check of " + checkOf(serves) + " is lost in " + library + ", at least in part, because %v"

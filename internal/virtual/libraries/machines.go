@@ -50,10 +50,13 @@ func dragonboatHooks(module, group string) machineHooks {
 	}}
 }
 
+// stateMachines is the check of the hooks that compare the state machines.
+const stateMachines = "the state machines"
+
 // library returns the hooks for the source of the module in a directory.
 func (h machineHooks) library(dir string) edit.Library {
 	hook := edit.Hook{
-		Check: "the state machines", Edits: h.edits,
+		Check: stateMachines, Edits: h.edits,
 		Note: fmt.Sprintf("The state machines on %s are not compared. That needs %s or later, but %%v", h.module, h.oldest),
 	}
 	sources := map[string]string{path.Join(h.dir, "capsize.machines.go"): h.source}
