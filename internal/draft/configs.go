@@ -2,7 +2,6 @@ package draft
 
 import (
 	"cmp"
-	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/draft/compose"
 )
 
@@ -83,29 +81,13 @@ func (w *writer) addConfig(c *cluster, target string, sources []string) bool {
 		if err != nil || !isText || len(text) > maxSettingBytes || !files.IsReallyBelow(source, w.repo.root) {
 			return false
 		}
-		texts = append(texts, compose.WithoutReferences(text))
+		texts = append(texts, text)
 	}
 	if lists.AllEqual(texts) && !c.Mentions(texts[0], 0) && !loopback.MatchString(texts[0]) {
 		return false
 	}
-	c.configs = append(c.configs, setting{target, lists.Map(texts, referToSecrets)})
+	c.configs = append(c.configs, setting{target, lists.Map(texts, c.project.ReferToSecrets)})
 	return true
-}
-
-// referToSecrets replaces the obvious secrets in a configuration file by references to variables.
-func referToSecrets(text string) string {
-	var result strings.Builder
-	for line := range strings.Lines(text) {
-		names := mask.ValuesInConfig(line)
-		for _, value := range slices.Sorted(maps.Keys(names)) {
-			variable := strings.ToUpper(strings.ReplaceAll(plainName(names[value]), "-", "_"))
-			if before, after, found := strings.CutLast(line, value); found {
-				line = before + "secret(env:" + variable + ")" + after
-			}
-		}
-		result.WriteString(line)
-	}
-	return result.String()
 }
 
 func haveSameText(paths []string) bool {

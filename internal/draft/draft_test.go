@@ -84,6 +84,31 @@ services:
 	}
 }
 
+func TestEachSecretOfAConfigurationFileGetsAVariableOfItsOwn(t *testing.T) {
+	drafted, err := draftOf(t, `== compose.yaml
+services:
+  kv:
+    image: kv
+    deploy: {replicas: 3}
+    command: [kv, --config, /etc/kv.conf]
+    environment: {PASSWORD: invented-1}
+    volumes: ['./kv.conf:/etc/kv.conf']
+== kv.conf
+listen = 127.0.0.1:7000
+password = invented-2
+2fa-secret = invented-3
+backup = https://kv:invented-4@a.test
+mirror = https://kv:invented-5@b.test`)
+	if err != nil || strings.Contains(fmt.Sprint(drafted), "invented") {
+		t.Fatalf("%v: %v", drafted, err)
+	}
+	for _, variable := range []string{"PASSWORD_2", "SECRET_2FA_SECRET", "URL_PASSWORD", "URL_PASSWORD_2"} {
+		if !strings.Contains(fmt.Sprint(drafted.Templates), "secret(env:"+variable+")") {
+			t.Errorf("the template lacks %s: %s", variable, drafted.Templates)
+		}
+	}
+}
+
 func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
 	const file, service = "== compose.yaml\n", "services: {a: {image: a}}\n"
 	aliases, variables, services := "x-0: &a0 [x, x]\n", "V0=x x\n", "services:\n"

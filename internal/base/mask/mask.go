@@ -102,14 +102,9 @@ func InConfig(text string) []string {
 	return namesIn(withoutSelectors(text, &document), true, names)
 }
 
-// ValuesInConfig returns the names of the secrets in a text with settings, by their values.
-func ValuesInConfig(text string) map[string]string {
-	names := make(map[string]string)
-	replaceInText(text, true, func(name, value string) string {
-		names[value] = name
-		return secrets.Redacted
-	})
-	return names
+// ReplaceInFile is like [ReplaceSecrets] for a file with settings, of any format.
+func ReplaceInFile(text string, replace func(variable, value string) string) string {
+	return replaceInText(text, true, func(name, value string) string { return replace(variableFor(name), value) })
 }
 
 // InProgram returns the names of the secrets in a program, where a key or a token is often an ordinary variable.

@@ -21,15 +21,21 @@ type Secret struct{ Name, Value string }
 func Adopt(name, value string) string {
 	resolved.Lock()
 	defer resolved.Unlock()
-	variable := name
-	for number := 2; cmp.Or(Getenv(variable), value) != value; number++ {
-		variable = fmt.Sprint(name, "_", number)
-	}
+	variable := FreeName(name, value, Getenv)
 	_ = os.Setenv(adoptedPrefix+variable, value) // It fails for a zero byte, which no node could be given either.
 	text := "secret(env:" + variable + ")"
 	resolved.values[text] = value
 	resolved.hidden.Add(value)
 	return text
+}
+
+// FreeName returns the first of name, name_2, name_3 and so on whose variable is empty or already has this value.
+func FreeName(name, value string, valueOf func(variable string) string) string {
+	variable := name
+	for number := 2; cmp.Or(valueOf(variable), value) != value; number++ {
+		variable = fmt.Sprint(name, "_", number)
+	}
+	return variable
 }
 
 // Getenv is like [os.Getenv], but it also knows the values of [Adopt].

@@ -35,6 +35,8 @@ type Project struct {
 	Services []Service
 	// Notes are sentences about what was assumed or left out.
 	Notes []string
+
+	variables *variables
 }
 
 // Service is what a system file can use of a service.
@@ -141,7 +143,7 @@ func load(path string) (*Project, error) {
 	if len(loaded.Services) == 0 {
 		return nil, errors.New("it has no services")
 	}
-	project := &Project{Path: path}
+	project := &Project{Path: path, variables: vars}
 	names := loaded.ServiceNames()
 	slices.SortStableFunc(names, func(a, b string) int {
 		return slices.Index(sizes.services, a) - slices.Index(sizes.services, b)

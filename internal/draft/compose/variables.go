@@ -28,7 +28,7 @@ import (
 // placeholder of one word, which survives the splitting of a command.
 type variables struct {
 	values types.Mapping
-	// written has the value of each secret of the compose file itself, by the variable that stands for it.
+	// written has the value of each secret in clear text, by the variable that stands for it.
 	written map[string]string
 	// secretNames has the name of each secret by its value, which other values may contain.
 	secretNames   map[string]string
@@ -145,16 +145,19 @@ func (v *variables) hideWritten(s *Service) {
 	s.Healthcheck = inText(s.Healthcheck)
 }
 
-// nameWritten returns the placeholder for a secret of the compose file. If its variable already stands for another
-// value, the name gets a number.
+// ReferToSecrets replaces the secrets in a configuration file by references. A variable stands for the same value in
+// all files and services of the project.
+func (p *Project) ReferToSecrets(text string) string {
+	return p.variables.finish(mask.ReplaceInFile(text, p.variables.nameWritten))
+}
+
+// nameWritten returns the placeholder for a secret in clear text. If its variable already stands for another value, the
+// name gets a number.
 func (v *variables) nameWritten(variable, value string) string {
 	if secretPlaceholder.MatchString(value) || unsetPlaceholder.MatchString(value) {
 		return value
 	}
-	name := variable
-	for number := 2; cmp.Or(v.written[name], v.values[name], value) != value; number++ {
-		name = fmt.Sprint(variable, "_", number)
-	}
+	name := secrets.FreeName(variable, value, func(name string) string { return cmp.Or(v.written[name], v.values[name]) })
 	v.written[name] = value
 	return v.standFor(name, value)
 }
@@ -251,7 +254,7 @@ func (v *variables) environmentOf(service types.ServiceConfig) (map[string]strin
 
 // finish replaces the placeholders in a text by references and gaps.
 func (v *variables) finish(text string) string {
-	text = WithoutReferences(text)
+	text = withoutReferences(text)
 	for _, value := range slices.Backward(slices.Sorted(maps.Keys(v.secretNames))) {
 		text = strings.ReplaceAll(text, value, placeholder("secret", v.secretNames[value]))
 	}
@@ -261,8 +264,8 @@ func (v *variables) finish(text string) string {
 
 var reference = lazy.Compile(`secret\(\w+:[^()\n]*\)`)
 
-// WithoutReferences replaces by a gap each part of a text that a system file would take for a reference to a secret.
+// withoutReferences replaces by a gap each part of a text that a system file would take for a reference to a secret.
 // A run would otherwise pass a variable or a file of the user to a program that was never meant to get it.
-func WithoutReferences(text string) string {
+func withoutReferences(text string) string {
 	return reference.ReplaceAllString(text, gaps.Mark("text that looked like a reference to a secret"))
 }
