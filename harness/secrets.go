@@ -85,6 +85,11 @@ func adoptSecretsOf(spec *command.Spec) error {
 	if lastAdopted.Load() == spec {
 		return nil
 	}
+	// The install command may not have written the templates yet. The system reads them again, and reports their errors.
+	templates, _ := spec.TemplateTexts()
+	for _, template := range templates {
+		mask.LearnTemplate(template)
+	}
 	text, err := yaml.Marshal(spec)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ const indiscreetStore = `
 name: indiscreet
 package: .
 install: [sh, -c, 'test -e store || go build -o store .', --token=planted-for-install]
-files: [{from: store}]
+files: [{from: store}, {from: store.conf, template: true}]
 ports: {client: {number: 8000}}
 vary: {api-key: [planted-default-setting]}
 env:
@@ -33,6 +33,7 @@ env:
   SECOND: secret(file:second)
   PEER: https://raft:planted-in%2Fa-url@example.test
   CHOSEN: '{{.Setting "api-key"}}'
+  COPY: planted-in-a-template
 start: [./store, '--listen={{.Listen "client"}}', '--password=planted-"wörd" 𝄞', planted-"wörd" 𝄞]
 checks: {own: {command: [sh, -c, 'echo "$JOB_TOKEN $CAPSIZE_NOTIFY $1"; exit 1', --secret, planted-for-a-check]}}
 client:
@@ -47,6 +48,13 @@ client:
     body: '{"password": "planted-in-a-body"}'
     answers: [{status: 200, means: ok}]
 `
+
+// indiscreetConfig is the template of that store. The system file has a copy of only its first secret.
+const indiscreetConfig = "node {{.Node}}\nrequirepass planted-in-a-template\npassword = planted-for-the-node\n"
+
+func withReferences(text string) string {
+	return clearValue.ReplaceAllString(text, "secret(env:PLANTED)")
+}
 
 var (
 	plantedValue = regexp.MustCompile(`planted[-a-z]*`)
@@ -97,8 +105,9 @@ func newIndiscreetUser(t *testing.T) indiscreetUser {
 	}
 	for name, text := range map[string]string{
 		"main.go": read(t, "testdata/indiscreet/main.go"), "go.mod": "module indiscreet\n\ngo 1.22\n",
-		"store.yaml": indiscreetStore, "second": "planted-in-a-file\n",
-		"references.yaml": clearValue.ReplaceAllString(indiscreetStore, "secret(env:PLANTED)"),
+		"store.yaml": indiscreetStore, "second": "planted-in-a-file\n", "store.conf": indiscreetConfig,
+		"references.yaml": withReferences(strings.Replace(indiscreetStore, "from: store.conf", "from: references.conf", 1)),
+		"references.conf": withReferences(indiscreetConfig),
 	} {
 		if err := os.WriteFile(filepath.Join(source, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)

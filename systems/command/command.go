@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/systems"
@@ -69,6 +70,7 @@ func newSystem(spec *Spec) (s *System, err error) {
 		if err := secrets.Resolve(spec.Directory, t.text); err != nil {
 			return nil, fmt.Errorf("files: %s: %w", t.Name, err)
 		}
+		mask.LearnTemplate(t.text)
 	}
 	s = &System{
 		spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore(),

@@ -99,20 +99,20 @@ func InConfig(text string) []string {
 	_, names := new(Mask).YAML(text)
 	var document yaml.Node
 	_ = yaml.Unmarshal([]byte(text), &document) // a file of another format has no selectors
-	return namesIn(withoutSelectors(text, &document), true, names)
+	return namesIn(inFile, withoutSelectors(text, &document), true, names)
 }
 
 // ReplaceInFile is like [ReplaceSecrets] for a file with settings, of any format.
 func ReplaceInFile(text string, replace func(variable, value string) string) string {
-	return replaceInText(text, true, func(name, value string) string { return replace(variableFor(name), value) })
+	return replaceInFile(text, func(name, value string) string { return replace(variableFor(name), value) })
 }
 
 // InProgram returns the names of the secrets in a program, where a key or a token is often an ordinary variable.
-func InProgram(text string) []string { return namesIn(text, false, nil) }
+func InProgram(text string) []string { return namesIn(inText, text, false, nil) }
 
 // namesIn adds the names of the secrets in a text to a list.
-func namesIn(text string, isConfig bool, names []string) []string {
-	replaceInText(text, isConfig, func(name, _ string) string {
+func namesIn(patterns []*lazy.Regexp, text string, isConfig bool, names []string) []string {
+	replaceMatches(patterns, text, isConfig, func(name, _ string) string {
 		names = append(names, name)
 		return secrets.Redacted
 	})
@@ -214,6 +214,18 @@ var inText = []*lazy.Regexp{
 	lazy.Compile(`\b([Bb]earer) +([\w.~+/=-]{8,})`),
 }
 
+// lineEnd matches what may follow the value of a setting in its line.
+const lineEnd = `[,;]?(?:[ \t]+#.*)?[ \t\r]*$`
+
+// inFile match a secret in a file with settings, and have the same groups as [inText]. There, a value without quotes
+// ends with its line, so it may have separators or several words. Some formats, such as that of Redis, have only a space
+// after the name.
+var inFile = slices.Concat([]*lazy.Regexp{
+	lazy.Compile(`(?im)^[ \t-]*` + namePattern + `[ \t]*[=:][ \t]+(\w[^\s"',;]*(?: \w[^\s"',;:=]*)+)` + lineEnd),
+	lazy.Compile(`(?im)^[ \t-]*` + namePattern + `(?:[ \t]*[=:])?[ \t]+("[^"\n]*"|'[^'\n]*'|\w\S*[^\s,;])` + lineEnd),
+	lazy.Compile(`(?i)<` + namePattern + `>\s*([^<\n]*[^<\s])\s*</`),
+}, inText)
+
 // prose matches a sentence that goes on after a colon, as in "lock without a token: process 3 acquired it".
 var prose = lazy.Compile(`^(token|secret|credentials?|authorization|cookie): [a-z]+$`)
 
@@ -252,11 +264,20 @@ func findValues(pattern *lazy.Regexp, text string) (matches [][]int) {
 
 // replaceInText replaces the values that follow the name of a secret.
 func replaceInText(text string, isConfig bool, replace replacer) string {
+	return replaceMatches(inText, text, isConfig, replace)
+}
+
+// replaceInFile is like [replaceInText] for the whole text of a file with settings.
+func replaceInFile(text string, replace replacer) string {
+	return replaceMatches(inFile, text, true, replace)
+}
+
+func replaceMatches(patterns []*lazy.Regexp, text string, isConfig bool, replace replacer) string {
 	lower := strings.ReplaceAll(strings.ToLower(text), `"key"`, "") // which every line of a history has
 	if !hasHint(lower) {
 		return text
 	}
-	for _, pattern := range inText {
+	for _, pattern := range patterns {
 		var masked strings.Builder
 		copied := 0
 		for _, at := range findValues(pattern, text) {

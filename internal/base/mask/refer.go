@@ -48,6 +48,12 @@ func Refer(text []byte) ([]byte, error) {
 	return yaml.Marshal(&document)
 }
 
+// LearnTemplate adopts the obvious secrets in the template of a file, so they are hidden from now on, and [Refer]
+// replaces their copies. The template itself needs no references, because no run saves it.
+func LearnTemplate(template string) {
+	replaceInTemplate(template, func(text string) string { return replaceInFile(text, adopt) }, adoptInText)
+}
+
 // CheckPattern rejects a pattern that spells out a secret, although its key cannot have a reference.
 func CheckPattern(key, pattern string) error {
 	if referring := secrets.ReferInPattern(pattern); referring != pattern {
@@ -145,13 +151,17 @@ var (
 // hole stands for an action while the rest of a template is searched.
 const hole = "{{}}"
 
-// replace applies outside to the text of a place, in which each action of a template is a [hole], and inside to each
-// string in these actions.
+// replace is [replaceInTemplate] for the text of a place, which need not be a template.
 func (p place) replace(outside, inside func(string) string) string {
-	template := p.text()
 	if !p.isTemplate {
-		return outside(template)
+		return outside(p.text())
 	}
+	return replaceInTemplate(p.text(), outside, inside)
+}
+
+// replaceInTemplate applies outside to a template in which each action is a [hole], and inside to each string in these
+// actions.
+func replaceInTemplate(template string, outside, inside func(string) string) string {
 	actions := action.FindAllString(template, -1)
 	return action.ReplaceAllStringFunc(outside(action.ReplaceAllString(template, hole)), func(string) string {
 		next := actions[0]
@@ -165,25 +175,28 @@ func (p place) replace(outside, inside func(string) string) string {
 	})
 }
 
+// adopt returns the reference for an obvious secret. If the value has a [hole], only the part before that is replaced.
+func adopt(name, value string) string {
+	constant, _, varies := strings.Cut(value, hole)
+	if varies && (len(constant) < secrets.MinDistinctBytes || !secretName.MatchString(name)) {
+		return value // It is an ID or a key with a prefix.
+	}
+	return secrets.Adopt(variableFor(name), constant) + value[len(constant):]
+}
+
+func adoptInText(text string) string { return replaceInText(text, true, adopt) }
+
 // withNamedSecrets returns the text of a place, with a reference for each obvious secret.
 func (p place) withNamedSecrets() string {
-	adopt := func(name, value string) string {
-		constant, _, varies := strings.Cut(value, hole)
-		if varies && (len(constant) < secrets.MinDistinctBytes || !secretName.MatchString(name)) {
-			return value // It is an ID or a key with a prefix.
-		}
-		return secrets.Adopt(variableFor(name), constant) + value[len(constant):]
-	}
-	inText := func(text string) string { return replaceInText(text, true, adopt) }
 	if text := p.text(); p.setting != "" {
 		if secretName.MatchString(p.setting) && isSecretValue(p.setting, text, true) {
 			return adopt(p.setting, text)
 		}
-		return inText(text)
+		return adoptInText(text)
 	}
 	return p.replace(func(text string) string {
 		return replaceInScalar(p.parent, p.child, text, adopt)
-	}, inText)
+	}, adoptInText)
 }
 
 // referByValue replaces a secret in the places that have it without a name.

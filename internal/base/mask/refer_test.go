@@ -95,6 +95,36 @@ func TestASecretInAPatternThatCanHaveNoReferenceIsRefused(t *testing.T) {
 	refer(t, "env: [ZQ_TOKEN=narwhal]\nleader-line: 'narwhal leads (\\d+)'")
 }
 
+func TestTheSecretsOfATemplateAreHiddenWhereverTheyAppear(t *testing.T) {
+	const settings = `
+name = {{.Node}}
+key = {{.TLS.Key}}
+key_file = /etc/node.key
+token_ttl = 300s
+cluster-token: ordinary
+password = {{.Setting "login"}}
+# the token of the cluster expires
+`
+	LearnTemplate(settings + `
+admin_password = tmpl-1
+requirepass tmpl-2
+masterauth "tmpl 3"
+  - secret: tmpl with words # and a comment
+db.password = tmpl&4,5;6
+{"token": "tmpl-7", "peer": "https://{{.Node}}:tmpl-8@{{.Dial "peer"}}"}
+<auth><password>tmpl-9</password></auth>
+login = {{query "password=tmpl-10"}}
+`)
+	for value := range strings.SplitSeq("tmpl-1|tmpl-2|tmpl 3|tmpl with words|tmpl&4,5;6|tmpl-7|tmpl-8|tmpl-9|tmpl-10", "|") {
+		if hidden := secrets.Hide("refused " + value); hidden != "refused REDACTED" {
+			t.Errorf("%s is hidden as %s", value, hidden)
+		}
+	}
+	if hidden := secrets.Hide(settings); hidden != settings {
+		t.Errorf("the other settings are hidden as %s", hidden)
+	}
+}
+
 func TestANodeInheritsSettingsButNoSecrets(t *testing.T) {
 	inherits := map[string]bool{
 		"GORACE=halt_on_error=1": true, "RUST_LOG=debug": true, "JAVA_TOOL_OPTIONS=-Xmx1g": true, "TOKEN_TTL=5m": true,

@@ -31,7 +31,11 @@ func main() {
 			log.Fatal("it has inherited ", variable)
 		}
 	}
-	secrets := strings.Join(all, " ")
+	config, err := os.ReadFile("store.conf")
+	if err != nil {
+		log.Fatal(err)
+	}
+	secrets := strings.Join(append(all, strings.Fields(string(config))...), " ")
 	everything := fmt.Sprint(os.Args, os.Environ())
 	log.Print("starting with ", secrets)
 	log.Printf("%+q %s %+q", everything, url.QueryEscape(everything), fmt.Sprintf("%+q", everything))
