@@ -85,15 +85,16 @@ func TestAPasswordThatARunAlsoMeansOtherwiseLeavesItsVerdict(t *testing.T) {
 	t.Parallel()
 	// These are the name of the node, a value, a key, and words of the history and of the verdict.
 	const harmless = "--node-env=A_PASSWORD=n1,B_PASSWORD=1,C_PASSWORD=k0,D_PASSWORD=status,E_PASSWORD=valid"
+	// Each pattern is for the line with the secrets, because a traceback of the store would have a random path.
 	for name, c := range map[string]struct {
 		flags  []string
 		status int
 	}{
 		"names":             {[]string{harmless, "--log-pattern=^never"}, 0},
-		"word of a pattern": {[]string{harmless, "--node-env=DB_PASSWORD=damaged", "--log-pattern=damaged"}, 1},
-		"part of a secret":  {[]string{"--node-env=DB_PASSWORD=lost-81v7", "--log-pattern=lost"}, 1},
+		"word of a pattern": {[]string{harmless, "--node-env=DB_PASSWORD=damaged", "--log-pattern=^login.*damaged"}, 1},
+		"part of a secret":  {[]string{"--node-env=DB_PASSWORD=lost-81v7", "--log-pattern=^login.*lost"}, 1},
 		"ignored line":      {[]string{"--node-env=DB_PASSWORD=fine-81v7", "--log-pattern=^login", "--log-ignore=fine"}, 0},
-		"replacement":       {[]string{"--log-pattern=[A-Z]{8}"}, 0},
+		"replacement":       {[]string{"--log-pattern=^login.*[A-Z]{8}"}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

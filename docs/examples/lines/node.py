@@ -49,6 +49,8 @@ def do(verb, key, *values):
 class Handler(socketserver.StreamRequestHandler):
     def handle(self):
         line = self.rfile.readline()
+        if not line.endswith(b"\n"):  # Capsize connects without a request to see whether the node listens.
+            return
         if options.name == first:
             self.wfile.write((do(*line.decode().split()) + "\n").encode())
             return
