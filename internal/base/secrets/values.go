@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -42,7 +43,7 @@ type span struct{ start, end int }
 // fold makes a space and a plus sign equal, because the query of a URL has one for the other.
 func fold(text string) string { return strings.ReplaceAll(text, "+", " ") }
 
-// Add adds a value. It is also found line by line, escaped in any common way, in hexadecimal and in base64.
+// Add adds a value. It is also found line by line, escaped in any common way, as bytes and in base64.
 func (v *Values) Add(value string) {
 	if len(value) < MinDistinctBytes {
 		if value != "" && !slices.Contains(v.short, fold(value)) {
@@ -84,9 +85,11 @@ func passwordOf(encoded string) (password string, isLogin bool) {
 // formsOf returns those spellings of a value that unescaping does not lead back to it.
 func formsOf(value string) []string {
 	digits := hex.EncodeToString([]byte(value))
-	forms := []string{
-		value, strings.ReplaceAll(value, `"`, `""`), strings.ReplaceAll(value, "'", "''"), digits, strings.ToUpper(digits),
+	forms := []string{value, strings.ReplaceAll(value, `"`, `""`), digits, strings.ToUpper(digits)}
+	for _, quote := range []string{`''`, `'\''`, `'"'"'`} { // These are for SQL and YAML, for shells, and for shlex.
+		forms = append(forms, strings.ReplaceAll(value, "'", quote))
 	}
+	forms = append(forms, byteListsOf(value)...)
 	for line := range strings.Lines(value) {
 		forms = append(forms, strings.TrimSpace(line))
 	}
@@ -111,6 +114,15 @@ func formsOf(value string) []string {
 		}
 	}
 	return forms
+}
+
+// byteListsOf returns a value as Go, Rust, Java, JSON and Node.js print an array of bytes, without the brackets.
+func byteListsOf(value string) []string {
+	decimal := strings.Trim(fmt.Sprint([]byte(value)), "[]")
+	return []string{
+		decimal, strings.ReplaceAll(decimal, " ", ", "), strings.ReplaceAll(decimal, " ", ","),
+		fmt.Sprintf("% x", value), strings.ReplaceAll(fmt.Sprintf("% #x", value), " ", ", "),
+	}
 }
 
 func (v *Values) isEmpty() bool { return len(v.forms)+len(v.short) == 0 }
