@@ -208,6 +208,8 @@ const (
 // inText match a secret in a text. The groups are its name and its value.
 var inText = []*lazy.Regexp{
 	lazy.Compile(`(://)[^\s/:@"']*:([^\s/"']+)@`),
+	lazy.Compile(`https?(://)([\w-]{20,})@`),              // A user with such a long name and no password is a token.
+	lazy.Compile(`(:)([^\s:"')]+)@(?:tcp|unix)\(`),        // Go's driver for MySQL has such addresses.
 	lazy.Compile(`(--user)[= ][^\s:"']+:` + valuePattern), // of etcdctl and curl
 	lazy.Compile(`(?i)` + namePattern + `\\?["']?[ \t]*[=:][ \t]*\[?(?:(?:bearer|basic|token) +)?` + valuePattern),
 	lazy.Compile(`(?i)(?:^|[\s"'\[,])(--?[\w.-]*(?:` + secretWords + `))["']?(?:, ?| +)` + valuePattern),
@@ -283,7 +285,7 @@ func replaceMatches(patterns []*lazy.Regexp, text string, isConfig bool, replace
 		for _, at := range findValues(pattern, text) {
 			name, quoted := text[at[2]:at[3]], text[at[4]:at[5]]
 			value := scheme.ReplaceAllString(strings.Trim(quoted, `"'\`), "")
-			if name == "://" {
+			if strings.HasPrefix(name, ":") {
 				name = nameInURL
 			} else if name != "--user" && !strings.EqualFold(name, "bearer") && !isSecretName(name, isConfig) {
 				continue

@@ -131,7 +131,8 @@ func TestANodeInheritsSettingsButNoSecrets(t *testing.T) {
 		"PASSWORD_FILE=/etc/password": true, "SSH_AUTH_SOCK=/tmp/agent": true, "TOKENIZERS_PARALLELISM=false": true,
 		"CI_JOB_TOKEN=invented-a": false, "AWS_SECRET_ACCESS_KEY=invented-b": false, "CI_JOB_JWT=invented-c": false,
 		"REPOSITORY=https://ci:invented-d@example.test/a.git": false, "REFERRED=invented-e": false,
-		"CAPSIZE_NOTIFY=https://example.test/hooks/invented-f": false, "CAPSIZE_RATE=5": false, "_CAPSIZE_RUN_ID=1": false,
+		"MIRROR=https://invented-token-as-a-user@example.test/a.git": false,
+		"CAPSIZE_NOTIFY=https://example.test/hooks/invented-f":       false, "CAPSIZE_RATE=5": false, "_CAPSIZE_RUN_ID=1": false,
 	}
 	for entry := range inherits {
 		name, value, _ := strings.Cut(entry, "=")
