@@ -531,6 +531,9 @@ which overrides the defaults.`,
 			if err != nil {
 				return err
 			}
+			if err := plan.ReferToSecrets(); err != nil {
+				return &harness.UsageError{Reason: err.Error()}
+			}
 			data, err := yaml.Marshal(plan)
 			if err != nil {
 				return fmt.Errorf("print the configuration: %w", err)

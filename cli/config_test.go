@@ -224,6 +224,14 @@ func TestASavedPlanIsAConfigurationThatResolvesToItself(t *testing.T) {
 	}
 }
 
+func TestThePrintedConfigurationRefersToItsSecrets(t *testing.T) {
+	t.Chdir(t.TempDir())
+	status, text := output(t, "config", "--node-env=PRINTED_TOKEN=invented-for-config")
+	if status != harness.StatusValid || !strings.Contains(text, "PRINTED_TOKEN=secret(env:PRINTED_TOKEN)") {
+		t.Errorf("exit status %d:\n%s", status, text)
+	}
+}
+
 func TestWrongUsageExitsWith64(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, args := range [][]string{{"run", "--no-such-flag"}, {"fly"}, {"check"}, {"check", "nowhere"}, {"run", "--time-limit=soon"}, {"config", "--nodes=0"}, {"run", "extra"}} {
