@@ -220,8 +220,8 @@ var inText = []*lazy.Regexp{
 const lineEnd = `[,;]?(?:[ \t]+#.*)?[ \t\r]*$`
 
 // inFile match a secret in a file with settings, and have the same groups as [inText]. There, a value without quotes
-// ends with its line, so it may have separators or several words. Some formats, such as that of Redis, have only a space
-// after the name.
+// ends with its line, so it may have separators or several words. Some formats, such as that of Redis, have only a
+// space after the name.
 var inFile = slices.Concat([]*lazy.Regexp{
 	lazy.Compile(`(?im)^[ \t-]*` + namePattern + `[ \t]*[=:][ \t]+(\w[^\s"',;]*(?: \w[^\s"',;:=]*)+)` + lineEnd),
 	lazy.Compile(`(?im)^[ \t-]*` + namePattern + `(?:[ \t]*[=:])?[ \t]+("[^"\n]*"|'[^'\n]*'|\w\S*[^\s,;])` + lineEnd),
