@@ -115,7 +115,8 @@ db.password = tmpl&4,5;6
 <auth><password>tmpl-9</password></auth>
 login = {{query "password=tmpl-10"}}
 `)
-	for value := range strings.SplitSeq("tmpl-1|tmpl-2|tmpl 3|tmpl with words|tmpl&4,5;6|tmpl-7|tmpl-8|tmpl-9|tmpl-10", "|") {
+	const values = "tmpl-1|tmpl-2|tmpl 3|tmpl with words|tmpl&4,5;6|tmpl-7|tmpl-8|tmpl-9|tmpl-10"
+	for value := range strings.SplitSeq(values, "|") {
 		if hidden := secrets.Hide("refused " + value); hidden != "refused REDACTED" {
 			t.Errorf("%s is hidden as %s", value, hidden)
 		}
@@ -132,7 +133,9 @@ func TestANodeInheritsSettingsButNoSecrets(t *testing.T) {
 		"CI_JOB_TOKEN=invented-a": false, "AWS_SECRET_ACCESS_KEY=invented-b": false, "CI_JOB_JWT=invented-c": false,
 		"REPOSITORY=https://ci:invented-d@example.test/a.git": false, "REFERRED=invented-e": false,
 		"MIRROR=https://invented-token-as-a-user@example.test/a.git": false,
-		"CAPSIZE_NOTIFY=https://example.test/hooks/invented-f":       false, "CAPSIZE_RATE=5": false, "_CAPSIZE_RUN_ID=1": false,
+		"CAPSIZE_NOTIFY=https://example.test/hooks/invented-f":       false,
+
+		"CAPSIZE_RATE=5": false, "_CAPSIZE_RUN_ID=1": false,
 	}
 	for entry := range inherits {
 		name, value, _ := strings.Cut(entry, "=")
