@@ -192,7 +192,7 @@ func (c *client) exchange(
 
 // applyRules returns the outcome according to the first matching rule.
 func (c *client) applyRules(r *Request, response *http.Response, answer httpAnswer) (histories.Reply, error) {
-	failure := answers.Error{Text: quoteAnswer(response, answer.data)}
+	failure := func() answers.Error { return answers.Error{Text: quoteAnswer(response, answer.data)} }
 	for i := range r.Answers {
 		a := &r.Answers[i]
 		if !a.matches(response.StatusCode, &answer) {
@@ -211,24 +211,26 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 		case meansNotLeader:
 			return histories.Reply{}, c.notLeader(a, response, answer)
 		case meansFail:
-			return histories.Reply{}, histories.Definite(failure)
+			return histories.Reply{}, histories.Definite(failure())
 		}
-		return histories.Reply{}, failure
+		return histories.Reply{}, failure()
 	}
 	// With these two the request was not executed, and must be sent unchanged to another address (RFC 9110,
 	// 15.4).
 	if code := response.StatusCode; code == http.StatusTemporaryRedirect || code == http.StatusPermanentRedirect {
 		return histories.Reply{}, c.notLeader(new(Answer), response, answer)
 	}
-	failure.Unmatched = uint16(response.StatusCode)
+	unmatched := failure()
+	unmatched.Unmatched = uint16(response.StatusCode)
 	if response.StatusCode == answers.GRPCUnimplemented {
-		return histories.Reply{}, fmt.Errorf("this port does not serve %s, so check the key ports: %w", r.Method, failure)
+		return histories.Reply{}, fmt.Errorf("this port does not serve %s, so check the key ports: %w", r.Method, unmatched)
 	}
 	if to := response.Header.Get("Location"); to != "" {
 		return histories.Reply{}, fmt.Errorf("no answer rule matches: %w (redirect to %s; if the node did not "+
-			"execute the request, write a rule with %s, means: not-leader)", failure, to, answers.Condition(response.StatusCode))
+			"execute the request, write a rule with %s, means: not-leader)", unmatched, to,
+			answers.Condition(response.StatusCode))
 	}
-	return histories.Reply{}, fmt.Errorf("no answer rule matches: %w", failure)
+	return histories.Reply{}, fmt.Errorf("no answer rule matches: %w", unmatched)
 }
 
 // endsAfterHeader reports whether the connection was closed before any byte of a body whose length the header does not
@@ -292,6 +294,9 @@ func excerpt(data []byte) string {
 // reply reads the value and the revision from an answer. An answer without them is an error, which makes the
 // operation indeterminate.
 func (a *Answer) reply(answer httpAnswer, returns result) (reply histories.Reply, err error) {
+	if len(a.revision.steps) > 0 {
+		answer = answer.decodeOnce()
+	}
 	if a.revision.steps != nil {
 		if reply.Revision, err = a.revision.integer(answer); err != nil && !errors.Is(err, errAbsent) {
 			return reply, fmt.Errorf("revision at %s: %w", a.Revision, err)

@@ -20,7 +20,12 @@ import (
 )
 
 // textTemplate is the template of an argument, a path or a body.
-type textTemplate struct{ parsed *template.Template }
+type textTemplate struct {
+	parsed *template.Template
+	// literal is the whole text of a template without actions, and nil for any other. Most paths and bodies of requests
+	// are like that, and need not be executed each time.
+	literal *string
+}
 
 // functions are the functions of templates. They replace the built-in ones that can make a text longer.
 var functions = template.FuncMap{
@@ -95,7 +100,11 @@ func parseTemplate(where, s string) (textTemplate, error) {
 		return textTemplate{}, fmt.Errorf("%s: %w", where, err)
 	}
 	addMarkers(parsed)
-	return textTemplate{parsed}, nil
+	t := textTemplate{parsed: parsed}
+	if !strings.Contains(s, "{{") && len(s) <= maxTemplateBytes {
+		t.literal = &s
+	}
+	return t, nil
 }
 
 // parseRequestTemplate parses a template of a request and executes it once, so that a misspelt name is
@@ -134,6 +143,9 @@ func parseTemplates(where string, list []string) ([]textTemplate, error) {
 
 // fill executes the template within the limits of an [execution].
 func (t textTemplate) fill(with any) (string, error) {
+	if t.literal != nil {
+		return secrets.Expand(*t.literal), nil
+	}
 	e := &execution{name: t.parsed.Name(), maxBytes: maxTemplateBytes}
 	if o, ok := with.(interface{ valueBytes() int }); ok {
 		e.maxBytes += valueCopies * o.valueBytes()
