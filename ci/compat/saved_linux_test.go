@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -23,12 +24,15 @@ type savedResult struct {
 	Took                 time.Duration
 }
 
-// buggyStore returns a copy of docs/examples/unchanged with the setting bug, and with the saved tests.
+// buggyStore returns a copy of docs/examples/unchanged with the setting bug, and with the saved tests. Its second system
+// file lacks the key package, so that the store runs under the supervisor.
 func buggyStore(t *testing.T) string {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(root, "docs", "examples", "unchanged"))))
 	must(t, os.CopyFS(dir, os.DirFS(savedTests)))
 	run(t, dir, "patch", "-p1", "-i", "bugs.patch")
+	write(t, filepath.Join(dir, "supervised.yaml"), read(t, filepath.Join(dir, "store.yaml")))
+	edit(t, dir, "supervised.yaml", "package: .", "")
 	return dir
 }
 
@@ -171,4 +175,13 @@ func TestASavedTestInWhichBothNodesLeadStillFails(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	regressIn(t, buggyStore(t), "invalid", "--corpus=f84bbd8f", "candidate-votes-again")
+}
+
+func TestASavedTestUnderTheSupervisorStillFails(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	if runtime.GOARCH != "amd64" {
+		t.Skip("the supervisor needs amd64")
+	}
+	regressIn(t, buggyStore(t), "invalid", "--corpus=5bfeb656", "supervised-read-without-quorum")
 }

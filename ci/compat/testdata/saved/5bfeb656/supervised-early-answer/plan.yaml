@@ -1,0 +1,61 @@
+# A regression test for checker regress. It found: Lost write on n2
+# capsize-version: (devel), build 7a566154
+name: ""
+seed: 1069220245
+time-limit: 14.94s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../supervised.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=early-answer
+    - sync=true
+agent-binary: ""
+ready-limit: 45s
+workload: register
+concurrency: 10
+rate: 71
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 187ms
+consistency: ""
+key-distribution: ""
+value-size: 0B
+deletes: false
+idle: 0s
+extra-clients: true
+nemesis:
+    - none
+nemesis-interval: 2.241s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 45s
+probe-each-node: false
+serve-within: ""
+min-ok: 5
+log-pattern: ""
+log-ignore: ""
+check-timeout: 11s
+check-memory: 2GiB
+require-complete: false

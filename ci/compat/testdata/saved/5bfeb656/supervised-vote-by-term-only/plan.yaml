@@ -1,0 +1,59 @@
+# A regression test for checker regress. It found: Lost write on n1
+# capsize-version: (devel), build 7a566154
+name: ""
+seed: 4062781936
+time-limit: 2m0s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../supervised.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=vote-by-term-only
+agent-binary: ""
+ready-limit: 30s
+workload: register
+concurrency: 10
+rate: 100
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 2s
+consistency: ""
+key-distribution: ""
+value-size: 0B
+deletes: false
+idle: 0s
+nemesis:
+    - none
+nemesis-interval: 2s
+nemesis-overlap: 1
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 30s
+probe-each-node: false
+serve-within: ""
+min-ok: 1
+log-pattern: ""
+log-ignore: ""
+check-timeout: 1m0s
+check-memory: 2GiB
+require-complete: false
