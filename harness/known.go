@@ -128,14 +128,11 @@ func parseKnown(text []byte) (known.List, error) {
 			return nil, fmt.Errorf("%s: %w", entry, err)
 		}
 	}
-	return entries, known.CheckConditions(file.written)
+	return entries, nil
 }
 
-// knownFile is a list of entries as it is decoded, and as it was written.
-type knownFile struct {
-	entries []command.Known
-	written *yaml.Node
-}
+// knownFile decodes a list of entries, which may be under the key known.
+type knownFile struct{ entries []command.Known }
 
 // UnmarshalYAML has the signature with a function, because only that one keeps rejecting unknown keys.
 func (f *knownFile) UnmarshalYAML(decode func(any) error) error {
@@ -147,10 +144,8 @@ func (f *knownFile) UnmarshalYAML(decode func(any) error) error {
 		Known []command.Known `yaml:"known"`
 	}
 	var into any = &file.Known
-	f.written = root.Node
 	if root.Kind == yaml.MappingNode {
 		into = &file
-		f.written = yamlfile.ValueOf(root.Node, "known")
 	}
 	if err := decode(into); err != nil {
 		return mistakes.InYAML(err, reflect.TypeOf(into).Elem())

@@ -73,10 +73,10 @@ func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
 }
 
 func TestAnEntryWithAnEmptyConditionIsRefusedButAStoredRunOpens(t *testing.T) {
-	const other = "{kind: lost-write, note: }"
+	const other = "{kind: lost-write, note: ''}"
 	for condition, isEmpty := range map[string]bool{
 		"log: #124 from the cache": true, "match: ''": true, "rule: ~": true, "fault: null": true, "cause:": true,
-		"log: '#124 from the cache'": false, "name:": false,
+		"log: '#124 from the cache'": false, "name: ''": false,
 	} {
 		list := "\n  - kind: stale-read\n    " + condition + "\n  - " + other + "\n"
 		system := "name: store\nports: {client: {number: 1}}\nstart: [store]\nclient: {program: [cat]}\n"

@@ -65,7 +65,7 @@ func (m move) applyToYAML(node *yaml.Node) {
 // environment variables, each of which has the form NAME=VALUE.
 func writeMoved(path string, text []byte, moves []move, variables []string) error {
 	var document yamlfile.Root
-	if err := yamlfile.Decode(text, &document); err != nil {
+	if err := yamlfile.DecodeSaved(text, &document); err != nil {
 		return err
 	}
 	if document.Node == nil {

@@ -37,7 +37,7 @@ func TestAScheduleThatIsNotUnderstoodIsRefused(t *testing.T) {
 		"steps: [{whenever: 5s}]": `unknown key "whenever"`,
 		"steps: [{when: 5s}]":     `"5s", want keys with values: log, state, trace`,
 		"":                        "the file is empty",
-		"steps:\n# - at: 1s":      "the file has no faults",
+		"steps:\n# - at: 1s":      "line 1: steps is empty",
 		"seed: 4\ndraw: []":       "the file has no faults",
 		"steps:\n- when: #leader": "line 2: when is empty",
 		"stepps: []":              `unknown key "stepps"; did you mean "steps"?`,

@@ -22,6 +22,7 @@ func (d document) UnmarshalYAML(decode func(any) error) error {
 	if err := checkFinished(root.Node); err != nil {
 		return err
 	}
+	d.spec.skipped = checkWritten(root.Node)
 	holders := append([]*yaml.Node{root.Node}, yamlfile.ValueOf(root.Node, "releases").Content...)
 	for _, holder := range holders {
 		if files := yamlfile.ValueOf(holder, "files"); !files.IsZero() {

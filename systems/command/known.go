@@ -42,8 +42,7 @@ func (s *Spec) checkKnown() error {
 		for _, entry := range s.Known {
 			written = append(written, known.Entry(entry))
 		}
-		var kept known.List
-		kept, s.emptyCondition = written.WithoutEmptyConditions(yamlfile.ValueOf(s.root, "known"))
+		kept := written.WithoutEmptyConditions(yamlfile.ValueOf(s.root, "known"))
 		s.Known = nil
 		for _, entry := range kept {
 			s.Known = append(s.Known, Known(entry))

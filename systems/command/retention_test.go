@@ -51,8 +51,8 @@ func TestARetentionThatWouldBeSkippedOrRoundedIsRefused(t *testing.T) {
 		"{count: 100, time: 7d}": "",
 		"{count: 1.000}":         "retention.count: 1.000 would be read as 1",
 		"{count: 0, time: 5s}":   "retention.count: it sets no limit",
-		"{count: , time: 5s}":    "retention.count: it sets no limit",
-		"{count: 5, time: }":     "retention.time: it sets no limit",
+		"{count: ~, time: 5s}":   "retention.count: it sets no limit",
+		"{count: 5, time: ~}":    "retention.time: it sets no limit",
 		"{count: 5, time: 0s}":   "retention.time: it sets no limit",
 	} {
 		wantRefusal(t, withRetention(retention), want)

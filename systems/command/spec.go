@@ -173,8 +173,8 @@ type Spec struct {
 
 	origin *Origin    // of the copies of this file; nil if it was not read from one
 	root   *yaml.Node // has the lines of the keys
-	// emptyCondition is the error of the first entry that was removed from Known, because it has an empty condition.
-	emptyCondition error
+	// skipped is the error of [checkWritten]. Only a new run is refused for it, so that a stored one opens.
+	skipped error
 
 	leaderLine, roleLine, voteLine, applyLine *regexp.Regexp
 

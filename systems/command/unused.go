@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v4"
+
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -18,13 +20,32 @@ func (s *Spec) checkAllIsUsed() error {
 	if s.root == nil {
 		return nil
 	}
-	if err := cmp.Or(s.emptyCondition, yamlfile.CheckItems(s.root)); err != nil {
-		return err
+	if s.skipped != nil {
+		return s.skipped
 	}
 	if s.CopyOf != nil {
 		return nil // A stored run must repeat, and these keys had no effect in it either.
 	}
 	return s.withLine(cmp.Or(s.checkKeysAreUsed(), s.checkRetentionsAreUsed(), s.checkSettingsAreUsed()))
+}
+
+// checkWritten returns an error for the first part of a document that the decoder would skip. The copy of a run has
+// "" for each condition that an answer rule lacks, so only its known findings must have no empty condition.
+func checkWritten(root *yaml.Node) error {
+	withConditions := root
+	if isSavedCopy(root) {
+		withConditions = yamlfile.ValueOf(root, "known")
+	}
+	return cmp.Or(yamlfile.CheckValues(root), yamlfile.CheckConditions(withConditions))
+}
+
+// alwaysSaved are some of the keys that [Spec.Save] writes even if they are empty.
+var alwaysSaved = []string{"install", "one-address", "form", "stop", "state", "any-quorum", "directory"}
+
+// isSavedCopy reports whether a run has written a document. The key copy-of does not tell, because the copies in
+// reports and those of early releases lack it.
+func isSavedCopy(root *yaml.Node) bool {
+	return !slices.ContainsFunc(alwaysSaved, func(key string) bool { return yamlfile.ValueOf(root, key).IsZero() })
 }
 
 func (s *Spec) checkKeysAreUsed() error {

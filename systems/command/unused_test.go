@@ -26,6 +26,12 @@ func TestAPartThatARunWouldSkipIsRefused(t *testing.T) {
 		"start: [node]\nknown:":                              "",
 		"start: [node]\nknown: [{kind: g0}, ~]":              "line 5: an item of the list is empty",
 		"start: [node]\nknown: [{kind: g0, log: ''}]":        "line 5: log is empty",
+		"start: [node]\nleader-line: # became leader":        "line 5: leader-line is empty",
+		"start: [node]\nstatus:":                             "line 5: status is empty",
+		"start: [node]\nstatus: null":                        "",
+		"start: [node]\nenv: {A: 1, A: 2}":                   "line 5: the key A occurs twice",
+		"start: [node]\nenv:\n  A: #1":                       "line 6: A is empty",
+		"start: [node]\nenv: {A: '', B: 2}":                  "",
 		"start: [node, --peer, null]":                        "line 4: an item of the list is empty",
 		"start: [node]\ncreates-data: true":                  "line 5: creates-data: it has no effect",
 		"start: [node]\nproto-paths: [protos]":               "line 5: proto-paths: it has no effect",
@@ -36,6 +42,27 @@ func TestAPartThatARunWouldSkipIsRefused(t *testing.T) {
 	} {
 		wantRefusal(t, bareSystem+text, want)
 	}
+}
+
+func TestAnEmptyConditionOfAnAnswerIsRefusedUnlessARunHasSavedIt(t *testing.T) {
+	const system = `name: x
+ports: {client: {number: 1}}
+start: [node]
+client:
+  put: {method: PUT, path: '/{{.Key}}', body: '{{.Value}}', answers: [{status: 200, means: ok}]}
+  get: {method: GET, path: '/{{.Key}}', answers: [{status: 200, %s means: ok, value: body}]}
+`
+	wantRefusal(t, fmt.Sprintf(system, "match: '',"), "line 6: match is empty")
+	wantRefusal(t, fmt.Sprintf(system, "if: '',"), "line 6: if is empty")
+	spec, err := Parse("mine.yaml", fmt.Appendf(nil, system, ""), ".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	saved, err := spec.marshal()
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantRefusal(t, string(saved), "")
 }
 
 func TestAMistakeNamesOnlyItsOwnLine(t *testing.T) {

@@ -47,15 +47,22 @@ func TestATextWithoutContentIsEmpty(t *testing.T) {
 	}
 }
 
-func TestAnEmptyItemOrConditionIsRefusedUnlessARunHasSavedIt(t *testing.T) {
+func TestAnEmptyItemValueOrConditionIsRefusedUnlessARunHasSavedIt(t *testing.T) {
 	for text, want := range map[string]string{
 		"a:\n- one\n- #two":                   "line 3: an item of the list is empty",
 		"a: {b: [[one, null]]}":               "line 1: an item of the list is empty",
 		"a:\n- means: ok\n  match: #4 failed": "line 3: match is empty",
 		"a:\n- {when: ~}":                     "line 2: when is empty",
 		"a: ['', 'null', {match: '#4'}]":      "",
-		"a: [{note: }]":                       "",
-		"status:\na:":                         "",
+		"a: [{match: ''}]":                    "line 1: match is empty",
+		"a:\n- {when: {log: ''}}":             "line 2: when is empty",
+		"a:\n- {until: {}}":                   "line 2: until is empty",
+		"a: [{when: {log: x}, target: ''}]":   "",
+		"a: [{note: }]":                       "line 1: note is empty",
+		"a:\n  b: #4 failed":                  "line 2: b is empty",
+		"a:\n#- one\nb: 1":                    "line 1: a is empty",
+		"{status: null, a: '', b: [], c: {}}": "",
+		"known:":                              "",
 		"x-unused: [~]":                       "",
 	} {
 		err := Decode([]byte(text), new(map[string]any))
@@ -64,6 +71,18 @@ func TestAnEmptyItemOrConditionIsRefusedUnlessARunHasSavedIt(t *testing.T) {
 		}
 		if err := DecodeSaved([]byte(text), new(map[string]any)); err != nil {
 			t.Errorf("the saved %q: %v", text, err)
+		}
+	}
+}
+
+func TestAKeyThatOccursTwiceIsRefused(t *testing.T) {
+	for text, want := range map[string]string{
+		"a:\n  b: 1\n  'b': 2":              "line 3: the key b occurs twice, first in line 2",
+		"a: [{b: 1}, {b: 2}]":               "",
+		"x-a: &a {b: 1}\na: {<<: *a, b: 2}": "",
+	} {
+		if err := Decode([]byte(text), new(Root)); !hasText(err, want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func TestMistakesRemainErrorsWithTheirLines(t *testing.T) {
 		"x-a: &a {ta: 1}\nstep: {<<: *a}": "line 1: field ta not found",
 		"x-a: &a 1\nstep: {<<: *a}":       "line 1: << needs keys with values",
 		"x-a: &a [*a]":                    "line 1: the anchor a contains itself",
-		"x-a: 1\nenv: {a: 1, a: 2}":       `line 2: mapping key "a" already defined`,
+		"x-a: 1\nenv: {a: 1, a: 2}":       `line 2: the key a occurs twice`,
 		nested:                            "which is the limit",
 	} {
 		if _, err := decoded(text); err == nil || !strings.Contains(err.Error(), want) {
