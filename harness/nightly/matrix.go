@@ -43,8 +43,9 @@ type Matrix struct {
 	// that its system lacks.
 	AllowsUnusedWorkloads bool `yaml:"-"`
 
-	path     string
-	searched *searchedSystem // replaces Tests; nil unless the matrix is from Searches
+	path          string
+	knownBugsLine int
+	searched      *searchedSystem // replaces Tests; nil unless the matrix is from Searches
 }
 
 // Keep limits the disk space of nightly runs.
@@ -142,9 +143,13 @@ func Parse(file string, data []byte) (*Matrix, error) {
 	if err := m.checkKeys("matrix", document.Node, reflect.TypeFor[Matrix]()); err != nil {
 		return nil, err
 	}
+	if err := m.checkEmptyValues(document.Node); err != nil {
+		return nil, err
+	}
 	if err := document.Decode(m); err != nil {
 		return nil, m.syntaxError(mistakes.InYAML(err, reflect.TypeFor[Matrix]()))
 	}
+	m.knownBugsLine = yamlfile.ValueOf(document.Node, "known-bugs").Line
 	return m, m.Validate()
 }
 
@@ -229,6 +234,42 @@ func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error 
 		}
 		if err := m.checkKeys(key.Value, node.Content[i+1], field); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// selectingKeys are the keys that choose tests, in the matrix, in an entry or in an exception.
+var selectingKeys = []string{"known-bugs", "systems", "versions", "workloads", "faults", "clusters"}
+
+// checkEmptyValues rejects a key below a node that chooses nothing, as "systems: []" and "faults: [[]]" do. The night
+// would run the default or a test without faults instead.
+func (m *Matrix) checkEmptyValues(node *yaml.Node) error {
+	for _, key := range selectingKeys {
+		if empty := emptyPart(yamlfile.ValueOf(node, key)); empty != nil {
+			remedy := "name a value, or remove the key"
+			if key == "faults" {
+				remedy += "; a test without faults has [none]"
+			}
+			return m.reject(empty.Line, &harness.UsageError{Reason: key + " has an empty value: " + remedy})
+		}
+	}
+	for _, child := range node.Content {
+		if err := m.checkEmptyValues(child); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// emptyPart returns a value if it has no words, or else its first item that has none, or nil.
+func emptyPart(value *yaml.Node) *yaml.Node {
+	if value.IsZero() {
+		return nil
+	}
+	for _, part := range append([]*yaml.Node{value}, value.Content...) {
+		if len(part.Content) == 0 && len(words(part)) == 0 {
+			return part
 		}
 	}
 	return nil

@@ -82,6 +82,28 @@ func TestAnInvalidMatrixIsReportedWithItsLine(t *testing.T) {
 	}
 }
 
+func TestAKeyOfAMatrixThatChoosesNothingIsRefused(t *testing.T) {
+	for text, want := range map[string]string{
+		"tests:\n- systems:\n  #- etcd":                         "line 2: systems is empty",
+		"tests:\n- plan:\n    log-pattern: #4 failed":           "line 3: log-pattern is empty",
+		"tests:\n- systems: []":                                 ":2: systems has an empty value",
+		"tests:\n- faults:\n  - kill\n  - []":                   ":4: faults has an empty value",
+		"tests:\n- faults: ['']":                                ":2: faults has an empty value",
+		"tests:\n- except: [{systems: [etcd], faults: []}]":     ":2: faults has an empty value",
+		"tests: [{}]\nknown-bugs: ''":                           ":2: known-bugs has an empty value",
+		"tests: [{}]\nknown-bugs: nowhere":                      `:2: invalid value "nowhere" for known-bugs`,
+		"tests: [{faults: [none], except: []}]\nquarantine: []": "",
+	} {
+		m, err := Parse("m.yaml", []byte(text))
+		if err == nil {
+			_, _, err = m.Expand()
+		}
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}
+
 func TestEntriesMayShareWorkloadsThatSomeSystemsLack(t *testing.T) {
 	tests, leftOut, err := parsed(t, `
 tests:
