@@ -184,7 +184,10 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 		Args:                       knownCommand,
 		RunE:                       func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.PersistentPreRun = announceBuilds
+	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		announceBuilds(cmd)
+		return checkEmptyFlags(cmd.Flags())
+	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
 		_, err := io.WriteString(cmd.OutOrStderr(), usageText(cmd, columns()))
@@ -241,7 +244,7 @@ func newVersion() *cobra.Command {
 }
 
 // announceBuilds lets a command say on standard error what it builds, unless it has --quiet.
-func announceBuilds(cmd *cobra.Command, _ []string) {
+func announceBuilds(cmd *cobra.Command) {
 	line := &progress.Line{Out: progressTo(cmd, cmd.ErrOrStderr())}
 	cmd.SetContext(announce.To(cmd.Context(), func(text string) { line.Say(reports.Lines(text)) }))
 }

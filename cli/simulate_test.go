@@ -113,7 +113,7 @@ func TestAPlanOfAnotherVersionRunsWithAWarning(t *testing.T) {
 		if err := os.WriteFile("plan.yaml", changed, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		got := simulate("--config", "plan.yaml", "--schedule=")
+		got := simulate("--config", "plan.yaml")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.old, got, c.want)
 		}

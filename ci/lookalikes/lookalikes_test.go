@@ -54,7 +54,10 @@ func TestANewBugThatLooksLikeAnOpenOneIsInvalid(t *testing.T) {
 				continue
 			}
 			t.Run(cause, func(t *testing.T) {
-				flags := []string{"--system", l.Name, "--system-version", bug.plant(t, l), "--settings", bug.Settings}
+				flags := []string{"--system", l.Name, "--system-version", bug.plant(t, l)}
+				if bug.Settings != "" {
+					flags = append(flags, "--settings", bug.Settings)
+				}
 				if bug.Nemesis != "" {
 					flags = append(flags, "--nemesis", bug.Nemesis)
 				}
