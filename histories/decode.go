@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -84,6 +85,9 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	return err
 }
 
+// withUniqueNames decodes like package json, but refuses a field that occurs twice.
+var withUniqueNames = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.AllowDuplicateNames(false))
+
 // decodeEvent reads an event in any form of JSON, and returns the sorted names of the fields that no event has.
 func decodeEvent(line []byte, e *Event) (unknown []string, err error) {
 	var raw struct {
@@ -116,7 +120,11 @@ func decodeEvent(line []byte, e *Event) (unknown []string, err error) {
 
 		Unknown map[string]jsontext.Value `json:",embed"`
 	}
-	if err := json.Unmarshal(line, &raw); err != nil {
+	err = jsonv2.Unmarshal(line, &raw, withUniqueNames)
+	if errors.As(err, new(*json.SyntaxError)) && json.Valid(line) { // Valid allows a field to occur twice.
+		return nil, fmt.Errorf("%w, so one of its values would be ignored: remove one", err)
+	}
+	if err != nil {
 		return nil, err
 	}
 	for name, missing := range map[string]bool{

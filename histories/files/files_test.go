@@ -117,6 +117,46 @@ func TestOtherFilesAreRejectedWithTheReason(t *testing.T) {
 	}
 }
 
+func TestAFileIsRefusedIfAPartOfAnEventOrOfItsEventsWouldBeIgnored(t *testing.T) {
+	const (
+		text   = "1\t:invoke\t:read\tnil\n1\t:ok\t:read\tnil\n"
+		logged = "INFO  jepsen.util - 1\t:invoke\t:read\tnil\nINFO  jepsen.util - 1\t:ok\t:read\tnil\n"
+		own    = `{"capsize":"history","version":1}` + "\n" + `{"index":0,"time":0,"process":0,"type":"invoke","f":"write",`
+		mixed  = "the file has events both as plain text and as maps"
+	)
+	var many strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&many, "%d 1 ", i)
+	}
+	withNote := func(note string) string { return "{:type :invoke, :process 0, :f :read, :note " + note + "}" }
+	for content, says := range map[string]string{
+		text + written: "line 3: " + mixed,
+		text + `{"process":2,"type":"invoke","f":"read"}`:                      "line 3: " + mixed,
+		"; a comment\n" + written + text:                                       "line 4: " + mixed,
+		text + "a remark about {:type :ok}\n":                                  "",
+		text + "Analysis invalid!\n" + written:                                 "",
+		logged + written:                                                       "",
+		written + "{:type :invoke, :process 0, :f :write, :value 1, :value 2}": "line 3: a map has the key :value twice",
+		`{"process":0,"type":"invoke","f":"read","type":"info"}`:               "line 1: a map has the key :type twice",
+		`[{"ClientId":0,"Input":{"Op":"put","Value":1,"Value":2}}]`:            "the key :Value twice",
+		own + `"value":1,"value":2}` + "\n":                                    "so one of its values would be ignored",
+		own + `"value":1,"note":2}` + "\n":                                     "",
+		withNote("{1 0, 1 0}"):                                                 "the key 1 twice",
+		withNote("{" + many.String() + "7 2}"):                                 "the key 7 twice",
+		withNote("{" + many.String() + "[1] 0, [2] 0}"):                        "",
+		withNote(`{:abc 0, :axc 0, "abc" 0, [1] 0, [2] 0}`):                    "",
+	} {
+		path := filepath.Join(t.TempDir(), "history")
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, err := Scan(path, func(*histories.Event) error { return nil })
+		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
+			t.Errorf("%.200q: %v, want %q", content, err, says)
+		}
+	}
+}
+
 // Each text is compressed once and repeated as members of one file, which expands to 4 GiB.
 func TestInputBeyondTheLimitsIsRefusedInEveryFormat(t *testing.T) {
 	testenv.Slow(t)

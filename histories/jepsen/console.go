@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -26,6 +27,13 @@ var endsOfHistory = []string{
 var startsOfHistory = []string{"Running test", "Relative time begins now", "Worker 0 starting", "Running worker 0"}
 
 var colour = lazy.Compile("\x1b\\[[0-9;]*[mK]")
+
+// eventAsMap matches a line with an invocation or a result in EDN or JSON, or with the type of one that has several
+// lines.
+var eventAsMap = lazy.Compile(`^[\s\[(]*((#[\w.]+\s*)?\{.*)?(:type\s+:|":?type"\s*:\s*":?)(invoke|ok)\b`)
+
+var errMixed = errors.New("the file has events both as plain text and as maps in EDN or JSON, and the maps would be " +
+	"ignored: convert all events to one format")
 
 // scanLog reads the tests of a log one after the other.
 func (h Reader) scanLog(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
@@ -72,6 +80,8 @@ type console struct {
 	ended       bool // a line shows the end of a test
 	endedBefore bool // it is in front of the first operation
 
+	hasMaps bool // a line that is no part of a message has an event in EDN or JSON
+
 	working bool   // the first worker of the test has started
 	line    []byte // the last one, as it is read
 	unread  []byte // the end of line
@@ -92,6 +102,9 @@ const (
 func (c *console) Read(p []byte) (n int, err error) {
 	for n < len(p) && !c.hasNext {
 		if len(c.unread) == 0 {
+			if c.hasMaps && c.section == plainHistory {
+				return n, errMixed
+			}
 			if !c.lines.Scan() || c.lines.Err() != nil { // an error may have cut the line
 				break
 			}
@@ -147,6 +160,9 @@ func (c *console) operationOf(line []byte) []byte {
 // follow notes where a line that is no operation begins a test or ends its history.
 func (c *console) follow(line []byte) {
 	c.announced = c.announced || c.first == 0 && contains(line, startsOfHistory...)
+	// Jepsen's logger prints operations as maps in its messages, whereas history.txt has no messages.
+	mayBeHistory := c.section == plainHistory || c.section == setup && c.first == 0 && !c.announced
+	c.hasMaps = c.hasMaps || mayBeHistory && eventAsMap.Match(line)
 	switch {
 	case contains(line, endsOfHistory...):
 		c.ended = true

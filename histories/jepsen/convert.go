@@ -139,8 +139,11 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	}
 	begun := c.invocationOf(o)
 	if begun == nil {
-		return fmt.Errorf("process %d completes :%s, but has not invoked it; if that is no operation of a client, pass a "+
-			"--mapping with operations: {%s: ignore}", o.Process, o.F, o.name)
+		remedy := fmt.Sprintf("if that is no operation of a client, pass a --mapping with operations: {%s: ignore}", o.name)
+		if c.isClientOperation(o.F) { // A mapping would ignore this operation of the other clients too.
+			remedy = "add the line of its invocation, or correct its process"
+		}
+		return fmt.Errorf("process %d completes :%s, but has not invoked it; %s", o.Process, o.F, remedy)
 	}
 	defer c.end(o, begun)
 	e.Process = begun.process

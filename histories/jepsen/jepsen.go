@@ -222,14 +222,13 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 // checkNoClient returns an error if a process with a name acts like a client, because its operations would not be
 // judged. A nemesis may have a function with the name of an operation, as when it adds a node, but it gets no result.
 func (c *converter) checkNoClient(o *op) error {
-	meaning := cmp.Or(c.reader.Mapping.Operations[o.F], o.F)
-	isOperation := reading.IsOperation(meaning) || meaning == "get" || meaning == "put"
+	isOperation := c.isClientOperation(o.F)
 	hasResult := o.Type == histories.OK || o.Type == histories.Fail
 	isClient := isOperation || hasResult
 	if isNemesis(o.processName) {
 		isClient = isOperation && hasResult
 	}
-	if !isClient || meaning == reading.Ignore {
+	if !isClient || c.reader.Mapping.Operations[o.F] == reading.Ignore {
 		return nil
 	}
 	remedy := fmt.Sprintf("pass a --mapping with operations: {%.100q: ignore}", o.F)
@@ -238,6 +237,12 @@ func (c *converter) checkNoClient(o *op) error {
 	}
 	return fmt.Errorf("the process %.100q acts like a client, but only a process with a number is judged: give each "+
 		"client a number, or if this is no client, %s", o.processName, remedy)
+}
+
+// isClientOperation reports whether a function, or what the mapping says that it means, is one that Capsize judges.
+func (c *converter) isClientOperation(f string) bool {
+	meaning := cmp.Or(c.reader.Mapping.Operations[f], f)
+	return reading.IsOperation(meaning) || meaning == "get" || meaning == "put"
 }
 
 func isNemesis(process string) bool { return strings.Contains(strings.ToLower(process), "nemesis") }

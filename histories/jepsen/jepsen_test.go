@@ -275,7 +275,7 @@ func TestInvalidHistoriesAreErrorsWithALine(t *testing.T) {
 		good + "{:type :ok, :f :read, :process -4}":                "line 2: :process -4",
 		good + "{:f :read, :process 0}":                            "line 2: {:f :read, :process 0} has no :type",
 		good + "{:type :ok, :f :txn, :process 0, :value [[:r 1]]}": "want what the invocation has",
-		good + "{:type :ok, :f :read, :process 1, :value 1}":       "line 2: process 1 completes :read, but has not invoked it",
+		good + "{:type :ok, :f :read, :process 1, :value 1}":       "line 2: process 1 completes :read, but has not invoked it; add the line",
 		good + good:                             "line 2: process 0 invokes :read, but its last operation",
 		"{:type :invoke, :process 0, :value 7}": ":f is missing",
 		"{:type :invoke, :f :txn, :value [[:r 1 nil] [:r]], :process 0}":                                                                                                "[:r]: want [f key value]",

@@ -264,13 +264,19 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 		v.Items = r.finished[start:len(r.finished):len(r.finished)]
 		r.unended = r.unended[:first]
 	}
-	if kind == Map && len(v.Items)%2 != 0 {
+	if kind != Map {
+		return v, nil
+	}
+	if len(v.Items)%2 != 0 {
 		return v, errors.New("a map has a key without a value")
 	}
-	for i := 0; r.json && kind == Map && i < len(v.Items); i += 2 {
+	for i := 0; r.json && i < len(v.Items); i += 2 {
 		if v.Items[i].Kind == String {
 			v.Items[i].Kind = Keyword
 		}
+	}
+	if key := repeatedKey(v.Items); key != nil {
+		return v, fmt.Errorf("a map has the key %.100s twice, so one of its values would be ignored: remove one", key)
 	}
 	return v, nil
 }
