@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // contextOf returns the context in which a command runs, which decides what Ctrl-C does.
@@ -68,20 +70,36 @@ func interruptible() (context.Context, func()) {
 // That usually suffices to remove its cluster, and otherwise leaves the agents half of their 20 s to stop the nodes.
 const orphanGrace = 10 * time.Second
 
-// endedBySignals returns a context for a command that the first Ctrl-C or SIGTERM ends at once.
+// endedBySignals returns a context for a command that Ctrl-C or SIGTERM ends with a message.
 func endedBySignals() (context.Context, func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	go func() {
-		if _, received := <-signals; received {
-			harness.RemoveTemporary()
-			os.Exit(int(harness.StatusFailed))
-		}
-	}()
-	return context.Background(), func() {
+	ctx := exitAtSignal(signals, func() {
+		signal.Ignore(syscall.SIGPIPE) // The signal may also have ended the reader of the message.
+		harness.RemoveTemporary()
+		printBriefly(func() { fmt.Fprintln(os.Stderr, "checker: interrupted before the command had finished") })
+		os.Exit(int(harness.StatusFailed))
+	})
+	return ctx, func() {
 		signal.Stop(signals)
 		close(signals)
 	}
+}
+
+// exitAtSignal calls exit at the first signal. If a check with the returned context has begun to replace the results of
+// a run, it waits for a second request instead, because the exit status would contradict the new verdict.
+func exitAtSignal(signals <-chan os.Signal, exit func()) context.Context {
+	var first sync.Once // It blocks a replacement that would begin during the exit.
+	go func() {
+		if _, received := <-signals; !received {
+			return
+		}
+		first.Do(exit)
+		if awaitSecondRequest(signals) {
+			exit()
+		}
+	}()
+	return rundir.BeforeReplacing(context.Background(), func() { first.Do(func() {}) })
 }
 
 // printLimit is how long printing may take. A terminal that is stopped by Ctrl-S blocks.
@@ -97,16 +115,21 @@ func handleSignals(signals <-chan os.Signal, stop context.CancelFunc, say func(s
 	if !awaitSecondRequest(signals) {
 		return
 	}
+	printBriefly(func() { say(exitMessage(harness.Leftovers())) })
+	exit()
+}
+
+// printBriefly calls write, and waits for it no longer than printLimit.
+func printBriefly(write func()) {
 	printed := make(chan struct{})
 	go func() {
 		defer close(printed)
-		say(exitMessage(harness.Leftovers()))
+		write()
 	}()
 	select {
 	case <-printed:
 	case <-time.After(printLimit):
 	}
-	exit()
 }
 
 // duplicateWindow is how long further signals count as copies of the first one. For example, timeout(1) signals both

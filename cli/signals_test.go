@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestTheFirstSignalStopsAndTheSecondExitsAtOnce(t *testing.T) {
@@ -50,5 +52,25 @@ func TestAnEarlyExitNamesWhatRemains(t *testing.T) {
 	}
 	if text := exitMessage([]string{"containers: checker clean"}); !strings.Contains(text, "\n  containers: checker clean\n") {
 		t.Errorf("%q", text)
+	}
+}
+
+func TestTheFirstSignalEndsACheckUnlessItIsReplacingAVerdict(t *testing.T) {
+	for _, isReplacing := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			signals := make(chan os.Signal)
+			exits := make(chan bool, 2)
+			ctx := exitAtSignal(signals, func() { exits <- true })
+			if isReplacing {
+				rundir.WillReplace(ctx)
+			}
+			signals <- os.Interrupt
+			time.Sleep(time.Second)
+			if hasExited := len(exits) > 0; hasExited == isReplacing {
+				t.Errorf("replacing: %t, exited at the first signal: %t", isReplacing, hasExited)
+			}
+			signals <- os.Interrupt
+			<-exits
+		})
 	}
 }

@@ -19,7 +19,9 @@ func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement,
 		if err := r.useLimits(plan, r.Dir); err != nil {
 			return nil, nil, err
 		}
-		return r.publish(masked(r.Dir, r.judge(ctx)))
+		j := masked(r.Dir, r.judge(ctx))
+		rundir.WillReplace(ctx)
+		return r.publish(j)
 	}
 	// The checkers draw their pictures before it is known whether all of them finish.
 	pictures, err := os.MkdirTemp("", "capsize-pictures-")
@@ -38,6 +40,7 @@ func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement,
 		report.Dir = "" // The files there describe the other verdict.
 		return j, report, nil
 	}
+	rundir.WillReplace(ctx)
 	if err := copyPictures(pictures, r.Dir); err != nil {
 		return nil, nil, err
 	}

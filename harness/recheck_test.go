@@ -73,3 +73,17 @@ func TestOnlyACheckThatFinishesReplacesASavedVerdict(t *testing.T) {
 		t.Error("a check that did not finish has changed a file")
 	}
 }
+
+func TestACheckSaysBeforeItReplacesAnythingThatItWill(t *testing.T) {
+	var r recording
+	r.call(1, "write", "n1", 1, false)
+	dir := r.save(t, Facts{Ended: time.Now()})
+	for _, verdict := range []string{"the first verdict", "a later verdict"} {
+		before := filesOf(t, dir)
+		wasUnchanged := false
+		ctx := rundir.BeforeReplacing(t.Context(), func() { wasUnchanged = maps.Equal(before, filesOf(t, dir)) })
+		if _, _, err := Judge(ctx, dir); err != nil || !wasUnchanged {
+			t.Errorf("%s was announced in time: %t, %v", verdict, wasUnchanged, err)
+		}
+	}
+}
