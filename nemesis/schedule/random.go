@@ -51,7 +51,9 @@ func (r RandomSteps) validate(nodes int) *Error {
 		}
 	}
 	switch {
-	case r.Interval <= 0:
+	case r.Interval == 0:
+		return &Error{Key: "interval", Allowed: "the average time between two faults, such as 5s"}
+	case r.Interval < 0:
 		return &Error{Key: "interval", Value: r.Interval.String(), Allowed: "more than 0, such as 5s"}
 	case r.At < 0 || r.Duration < 0:
 		return &Error{Key: "at", Value: r.At.String(), Allowed: "0 or later"}

@@ -181,7 +181,7 @@ func TestAnInvalidRandomPartOrDemandIsNamed(t *testing.T) {
 		{"draw 1: from", "flood", Schedule{Random: []RandomSteps{{From: []string{"flood"}, Interval: time.Second}}}},
 		{"draw 2: from", "", Schedule{Random: []RandomSteps{{From: []string{"kill"}, Interval: time.Second}, {Interval: time.Second}}}},
 		{"draw 1: from", "amnesia", Schedule{Random: []RandomSteps{{From: []string{"amnesia"}, Interval: time.Second}}}}, // a correct system may fail under it
-		{"draw 1: interval", "0s", Schedule{Random: []RandomSteps{{From: []string{"kill"}}}}},
+		{"draw 1: interval", "", Schedule{Random: []RandomSteps{{From: []string{"kill"}}}}},
 		{"draw 1: overlap", "99", Schedule{Random: []RandomSteps{{From: []string{"kill"}, Interval: time.Second, Overlap: 99}}}},
 		{"coverage 1: fault", "flood", Schedule{Coverage: []Demand{{Fault: "flood"}}}},
 		{"coverage 1: leader", "left", Schedule{Coverage: []Demand{{Fault: "kill", Leader: "left"}}}},

@@ -95,6 +95,9 @@ func (e *Error) Error() string {
 	if e.Step != 0 {
 		where = fmt.Sprintf("schedule step %d", e.Step)
 	}
+	if e.Value == "" {
+		return fmt.Sprintf("%s: %s: the value is missing: want %s", where, e.Key, e.Allowed)
+	}
 	return fmt.Sprintf("%s: %s: invalid value %q: want %s", where, e.Key, e.Value, e.Allowed)
 }
 
