@@ -117,7 +117,8 @@ func (s *session) read(exited func(agent.Exited), lost func(*LostError)) {
 func (s *session) dispatch(line []byte, exited func(agent.Exited), lost func(*LostError)) error {
 	var reply agent.Reply
 	if err := json.Unmarshal(line, &reply); err != nil {
-		return fmt.Errorf("invalid reply %.100q: %w", line, err)
+		return fmt.Errorf("it printed %.100q, which is no reply of an agent: if you have set --agent-binary, omit it or "+
+			"name a build of cmd/agent, and otherwise let no login script of the host print anything", line)
 	}
 	if reply.Exited != nil {
 		exited(*reply.Exited)

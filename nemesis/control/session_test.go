@@ -1,6 +1,7 @@
 package control
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/nemesis/agent"
@@ -25,4 +26,13 @@ func FuzzDispatch(f *testing.F) {
 			t.Fatalf("%q: %d answers, %d notices, %v", line, answered, notices, err)
 		}
 	})
+}
+
+func TestAProgramThatIsNoAgentGetsARemedy(t *testing.T) {
+	for line, isRefused := range map[string]bool{"Try --help.": true, `{"id":1}`: false} {
+		err := newSession("n1", nil).dispatch([]byte(line), nil, nil)
+		if (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "--agent-binary") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
 }
