@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -13,11 +14,20 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// checkEmptyFlags refuses a flag with an empty value, which usually comes from a variable that a CI job has not set.
-// The command would ignore such a flag, and test something else than the job has asked for.
+// selectingFlags are the flags that choose what is tested or checked. Any other flag may be empty, so that a script can
+// pass an optional one, such as --notify or --node-args.
+var selectingFlags = []string{
+	"config", "mapping", "only", plankey.System.Name, plankey.SystemFile.Name, plankey.SystemVersion.Name,
+	plankey.NodeBinary.Name, plankey.UpgradeTo.Name, plankey.Workload.Name, plankey.Consistency.Name,
+	plankey.Nemesis.Name, plankey.Schedule.Name, plankey.LogPattern.Name,
+}
+
+// checkEmptyFlags refuses a selecting flag with an empty value, which usually comes from a variable that a CI job has
+// not set. The command would ignore such a flag, and test something else than the job has asked for.
 func checkEmptyFlags(flags *pflag.FlagSet) (err error) {
 	flags.Visit(func(flag *pflag.Flag) {
-		if err != nil || strings.Trim(flagText(flag), `", `) != "" {
+		isEmpty := strings.Trim(flagText(flag), `", `) == ""
+		if err != nil || !isEmpty || !slices.Contains(selectingFlags, flag.Name) {
 			return
 		}
 		remedy := "give it one, or omit the flag"

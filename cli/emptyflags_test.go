@@ -10,9 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-func TestAFlagWithAnEmptyValueIsRefusedUnlessItRemovesAConfiguredOne(t *testing.T) {
+func TestAnEmptyFlagThatChoosesTheTestIsRefusedUnlessItRemovesAConfiguredOne(t *testing.T) {
 	t.Chdir(t.TempDir())
-	t.Setenv("CAPSIZE_LOG_IGNORE", "harmless")
+	t.Setenv("CAPSIZE_LOG_PATTERN", "lost")
 	for name, text := range map[string]string{
 		"full.yaml":  "schedule: faults.yaml\nnemesis: [kill]\nnode-args: [--fast]\nknown: [{kind: g0}]",
 		"empty.yaml": "schedule: ''\nnode-args: []",
@@ -31,10 +31,10 @@ func TestAFlagWithAnEmptyValueIsRefusedUnlessItRemovesAConfiguredOne(t *testing.
 		"nightly --list --only=":                                      "--only",
 		"config --config=full.yaml --nemesis=":                        "--nemesis",
 		"config --config=empty.yaml --schedule=":                      "--schedule",
-		"config --config=empty.yaml --node-args=":                     "--node-args",
+		"config --config=empty.yaml --node-args= --settings=":         "",
 		"config --config=full.yaml --schedule= --node-args= --known=": "",
 		"config --config=saved.yaml --schedule=":                      "",
-		"config --log-ignore=":                                        "",
+		"config --log-pattern=":                                       "",
 	} {
 		root := newRoot(new(harness.Status))
 		root.SetArgs(strings.Fields(line))
@@ -43,12 +43,5 @@ func TestAFlagWithAnEmptyValueIsRefusedUnlessItRemovesAConfiguredOne(t *testing.
 		if (err == nil) != (refused == "") || err != nil && !strings.HasPrefix(err.Error(), refused+" has an empty value") {
 			t.Errorf("%s: %v", line, err)
 		}
-	}
-}
-
-func TestAWorkerAcceptsTheEmptyFlagsThatItsParentAdds(t *testing.T) {
-	t.Chdir(t.TempDir())
-	if _, err := executeIn(t.Context(), nil, []string{"config", "--kube-context="}, io.Discard); err != nil {
-		t.Error(err)
 	}
 }

@@ -108,9 +108,6 @@ func newWorker(status *harness.Status) *cobra.Command {
 func executeIn(ctx context.Context, pod *jobs.Worker, args []string, out io.Writer) (harness.Status, error) {
 	var status harness.Status
 	root := newRootIn(pod, &status)
-	// The command that has created the worker has checked the user's flags, and has added empty ones of its own.
-	root.PersistentPreRunE = nil
-	root.PersistentPreRun = func(cmd *cobra.Command, _ []string) { announceBuilds(cmd) }
 	root.SetArgs(args)
 	root.SetOut(out)
 	err := root.ExecuteContext(ctx)
