@@ -133,6 +133,8 @@ func TestAFileIsRefusedIfAPartOfAnEventOrOfItsEventsWouldBeIgnored(t *testing.T)
 		text + written: "line 3: " + mixed,
 		text + `{"process":2,"type":"invoke","f":"read"}`:                      "line 3: " + mixed,
 		"; a comment\n" + written + text:                                       "line 4: " + mixed,
+		text + "\t:invoke\t:read\tnil\n\t:ok\t:read\t7\n":                      "line 3: an event has no process",
+		text + ":nemesis\t:info\t:start\tnil\n":                                "",
 		text + "a remark about {:type :ok}\n":                                  "",
 		text + "Analysis invalid!\n" + written:                                 "",
 		logged + written:                                                       "",

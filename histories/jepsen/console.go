@@ -35,6 +35,11 @@ var eventAsMap = lazy.Compile(`^[\s\[(]*((#[\w.]+\s*)?\{.*)?(:type\s+:|":?type"\
 var errMixed = errors.New("the file has events both as plain text and as maps in EDN or JSON, and the maps would be " +
 	"ignored: convert all events to one format")
 
+// eventWithoutProcess matches a line of history.txt whose first column is empty.
+var eventWithoutProcess = lazy.Compile(`^\s*:(invoke|ok|fail)\s+:`)
+
+var errNoProcess = errors.New("an event has no process, so it would be ignored: add the number of its client")
+
 // scanLog reads the tests of a log one after the other.
 func (h Reader) scanLog(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
 	text := &console{lines: bufio.NewScanner(r)}
@@ -80,7 +85,8 @@ type console struct {
 	ended       bool // a line shows the end of a test
 	endedBefore bool // it is in front of the first operation
 
-	hasMaps bool // a line that is no part of a message has an event in EDN or JSON
+	// ignored is the error of the first line that is neither an operation nor part of a message, but has an event.
+	ignored error
 
 	working bool   // the first worker of the test has started
 	line    []byte // the last one, as it is read
@@ -102,8 +108,8 @@ const (
 func (c *console) Read(p []byte) (n int, err error) {
 	for n < len(p) && !c.hasNext {
 		if len(c.unread) == 0 {
-			if c.hasMaps && c.section == plainHistory {
-				return n, errMixed
+			if c.ignored != nil && c.section == plainHistory {
+				return n, c.ignored
 			}
 			if !c.lines.Scan() || c.lines.Err() != nil { // an error may have cut the line
 				break
@@ -162,7 +168,9 @@ func (c *console) follow(line []byte) {
 	c.announced = c.announced || c.first == 0 && contains(line, startsOfHistory...)
 	// Jepsen's logger prints operations as maps in its messages, whereas history.txt has no messages.
 	mayBeHistory := c.section == plainHistory || c.section == setup && c.first == 0 && !c.announced
-	c.hasMaps = c.hasMaps || mayBeHistory && eventAsMap.Match(line)
+	if mayBeHistory && c.ignored == nil {
+		c.ignored = checkNoEvent(line)
+	}
 	switch {
 	case contains(line, endsOfHistory...):
 		c.ended = true
@@ -178,6 +186,17 @@ func (c *console) follow(line []byte) {
 		}
 		c.working = true
 	}
+}
+
+// checkNoEvent returns an error if a line that is not read as an operation looks like one.
+func checkNoEvent(line []byte) error {
+	switch {
+	case eventAsMap.Match(line):
+		return errMixed
+	case eventWithoutProcess.Match(line):
+		return errNoProcess
+	}
+	return nil
 }
 
 func contains(line []byte, parts ...string) bool {
