@@ -49,6 +49,7 @@ func programmed(t *testing.T) (systems.KV, string) {
 name: x
 ports: {client: {number: 1}}
 start: [node]
+expected-errors: conflict
 client: {program: [sh, client.sh, "`+log+`", "{{.Node}}", "{{.Dial \"client\"}}"], workloads: [list-append]}
 `), dir)
 	if err != nil {
@@ -132,6 +133,16 @@ func TestAProgramSupportsTheWorkloadsInTheFile(t *testing.T) {
 	reply, err := client.PerformByName(t.Context(), "list-append", "read", "list", histories.Nil)
 	if list, ok := reply.Value.Ints(); err != nil || !ok || len(list) != 2 {
 		t.Errorf("%v, %v", reply, err)
+	}
+}
+
+func TestARefusalUnderALockIsNoUnexpectedError(t *testing.T) {
+	kv, _ := programmed(t)
+	for key, want := range map[string]bool{"refused": true, "fail": false} {
+		_, err := kv.(workloads.ByName).PerformByName(t.Context(), lockWorkload, "write", key, histories.Int(1))
+		if err == nil || systems.ClientCapabilitiesOf(kv).Documented(err.Error()) != want {
+			t.Errorf("%v: want documented to be %t", err, want)
+		}
 	}
 }
 

@@ -64,6 +64,9 @@ func (c *programClient) PerformByName(
 	return c.perform(ctx, r)
 }
 
+// errOldToken ends the error of an operation under a lock that the program has refused.
+var errOldToken = errors.New("is not the newest")
+
 // performOnLock keeps the fencing tokens for the program, because a client has one program for each node.
 func (c *programClient) performOnLock(ctx context.Context, r request) (histories.Reply, error) {
 	switch r.F {
@@ -88,7 +91,7 @@ func (c *programClient) performOnLock(ctx context.Context, r request) (histories
 	r.Args = map[string]any{"lock": lock, "token": c.tokens[lock]}
 	reply, err := c.perform(ctx, r)
 	if errors.As(err, new(*histories.Refusal)) { // the checkers would take that for a comparison of the value
-		err = histories.Definite(fmt.Errorf("the token %d of %s is not the newest", c.tokens[lock], lock))
+		err = histories.Definite(fmt.Errorf("the token %d of %s %w", c.tokens[lock], lock, errOldToken))
 	}
 	return reply, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
@@ -122,12 +124,16 @@ func (s *System) readyAt(c clusters.Cluster, node string) func(context.Context) 
 	return func(ctx context.Context) error { return s.ready(ctx, c, node) }
 }
 
-// documented returns the capability Documented of clients. The file need not list the answers of a node that starts.
+// ownErrors are the words in which Capsize itself reports an ordinary outcome of an operation.
+var ownErrors = []error{errNotReady, errOldToken, requests.ErrNotKept}
+
+// documented returns the capability Documented of clients. The file need not list [ownErrors].
 func (s *Spec) documented() func(text string) bool {
 	if s.expected == nil {
 		return nil
 	}
 	return func(text string) bool {
-		return s.expected.MatchString(text) || strings.Contains(text, errNotReady.Error())
+		isOwn := func(err error) bool { return strings.Contains(text, err.Error()) }
+		return s.expected.MatchString(text) || slices.ContainsFunc(ownErrors, isOwn)
 	}
 }
