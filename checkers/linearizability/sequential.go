@@ -62,7 +62,11 @@ func (c *Checker) sequential(b *budget, e effort, keys ...*key) standing {
 			history = append(history, op)
 		}
 	}
-	found := search.CheckSequential(ctx, product(c.model(), len(keys)), history, e.model)
+	model := c.model()
+	if c.Object == Counter {
+		model = withLookahead(model, keys)
+	}
+	found := search.CheckSequential(ctx, product(model, len(keys)), history, e.model)
 	if found.Outcome == search.Illegal {
 		found.Reason = "no order of the operations agrees with the order of each process"
 	}

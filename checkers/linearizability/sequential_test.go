@@ -23,6 +23,7 @@ type replicas struct {
 	keys, values           int  // without values, each is used once
 	lag                    int  // changes that a read may miss
 	forgets, indeterminate bool // a process may miss what it saw before; a result may be unknown
+	showsSums              bool // some additions to a counter return its sum
 }
 
 // run returns a history, which is sequential unless the store forgets.
@@ -106,6 +107,11 @@ func (r replicas) change(
 		}
 	case r.object == Set && slices.Contains(state, value):
 		next = state
+	case r.showsSums && other:
+		e.F = "add-and-get"
+		done = e
+		done.Type, done.Value = histories.OK, r.read(next)
+		return e, done, next
 	case r.object == Queue && other && len(state) > 0:
 		e.F, e.Value = "dequeue", histories.Nil
 		done = e
@@ -294,6 +300,21 @@ func TestLongSequentialHistoriesAreDecidedAcrossKeys(t *testing.T) {
 			if !strings.Contains(result.Summary, want) {
 				t.Errorf("%+v: %s: %s", r, result.Verdict, result.Summary)
 			}
+		}
+	}
+}
+
+func TestLongSequentialHistoriesOfCountersAreDecided(t *testing.T) {
+	for _, r := range []replicas{
+		{processes: 10, lag: 30},
+		{processes: 10, lag: 30, indeterminate: true},
+		{processes: 30, lag: 100},
+	} {
+		r.object, r.operations, r.keys, r.values, r.showsSums = Counter, 3000, 5, 1, true
+		run := &checkers.Run{History: r.run(rand.New(rand.NewPCG(2, 42)))}
+		result := (&Checker{Object: Counter, Promised: consistency.Sequential}).Check(t.Context(), run)
+		if !strings.Contains(result.Summary, "are sequential;") {
+			t.Errorf("%+v: %s: %s", r, result.Verdict, result.Summary)
 		}
 	}
 }

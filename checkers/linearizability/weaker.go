@@ -99,7 +99,8 @@ func (c *Checker) judgeWeaker(
 func (c *Checker) together(b *budget, e effort, keys []*key) standing {
 	all := c.sequential(b, e, keys...)
 	if all.outcome == search.Unknown {
-		all.why = "each key has an order, but the search for one order of all keys gave up: " + all.why
+		all.why = "each key has an order, but the search for one order of all keys gave up: " + all.why +
+			"; to decide it, record a shorter history with fewer clients"
 	}
 	return all
 }

@@ -182,6 +182,15 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 
 func (w *Workload) has(f string) bool { return slices.Contains(w.kind.writes, f) }
 
+// drawnWrites returns the writes among which the generator chooses. Under sequential consistency the times say nothing
+// about the order of a counter's additions, so each one returns its sum, which spares the checker from guessing it.
+func (w *Workload) drawnWrites() []string {
+	if w.kind.object == linearizability.Counter && w.promised == consistency.Sequential {
+		return []string{AddAndGet}
+	}
+	return w.kind.writes
+}
+
 // Promise sets the consistency model of each key.
 func (w *Workload) Promise(model consistency.Model) error {
 	w.promised = model
@@ -232,7 +241,7 @@ type generator struct {
 
 // Next returns the thread's next operation. It never waits and never ends.
 func (g *generator) Next(now workloads.Moment) workloads.Step {
-	random, o, writes := g.dice[now.Thread], g.workload.options, g.workload.kind.writes
+	random, o, writes := g.dice[now.Thread], g.workload.options, g.workload.drawnWrites()
 	slot, dice, write := g.keys.Choose(random), random.IntN(o.Reads+o.Writes), random.IntN(len(writes))
 	k := g.keys.At(slot)
 	k.Use()

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/workloads"
@@ -185,6 +186,23 @@ func TestOtherOperationsAreNotJudged(t *testing.T) {
 	for _, r := range checkers.JudgeAll(t.Context(), &checkers.Run{History: events}, w.Checkers(checkers.Limits{})) {
 		if r.Verdict == checkers.Invalid {
 			t.Errorf("%s: %s", r.Checker, r.Summary)
+		}
+	}
+}
+
+func TestEveryAdditionToASequentialCounterReturnsItsSum(t *testing.T) {
+	for model, want := range map[consistency.Model]bool{consistency.Sequential: false, consistency.Regular: true} {
+		w, err := NewCounters(Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := w.Promise(model); err != nil {
+			t.Fatal(err)
+		}
+		m := &memory{lists: make(map[string][]int64)}
+		events := workloadtest.Run(t, w, 7, 100, func(int) any { return m })
+		if got := slices.ContainsFunc(events, func(e histories.Event) bool { return e.F == Add }); got != want {
+			t.Errorf("%s: an addition without a result occurs: %t", model, got)
 		}
 	}
 }
