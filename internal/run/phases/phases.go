@@ -114,7 +114,7 @@ func New(config probe.Config, cluster Cluster) *Run {
 	r.recreate = &recreate.Check{Operator: r.replicas.Operator}
 	r.statuses = &statuses.Check{Env: env, Members: r.Members, Perform: cluster.Perform}
 	r.unasked = unasked.Check{Env: env, Members: r.Members}
-	r.finalReads = &finalreads.Check{Env: env}
+	r.finalReads = finalreads.New(env)
 	r.oldKeys = &oldkeys.Check{Env: env, Reads: r.finalReads}
 	r.writes = &writes.Check{Env: env, Members: r.Members}
 	r.changes = &lostchanges.Check{Env: env, Members: r.Members}

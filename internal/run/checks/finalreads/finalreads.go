@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -33,6 +34,11 @@ type Check struct {
 	Answered []workloads.Op
 	// Err is the failure of the harness that has ended the reads, if there was one.
 	Err error
+}
+
+// New returns the check for a run, whose model decides what counts as a missed write.
+func New(env *probe.Env) *Check {
+	return &Check{Env: env, Outdated: Outdated{allows: allowancesOf(env.Promises)}}
 }
 
 // Round says how some reads have ended.
@@ -146,9 +152,8 @@ func describe(read workloads.Op) string {
 // rereadPause is the time between two reads of a key whose final reads were outdated.
 const rereadPause = consistency.Convergence / 5
 
-// RereadOutdated repeats on some nodes the final reads that missed an acknowledged write, until these have caught up or
-// had the time to converge. Only then does the history show whether a replica lags, or has lost the write. It returns
-// the last round.
+// RereadOutdated repeats on some nodes the final reads that missed a write, until these have caught up or had the time
+// to converge. Only then does the history show whether a replica lags, or has lost a write. It returns the last round.
 func (c *Check) RereadOutdated(ctx context.Context, nodes []string, reads []workloads.Op) (round Round) {
 	keys := c.Outdated.Take()
 	if len(keys) == 0 || c.Cluster.Condition() == probe.Broken {
@@ -156,28 +161,41 @@ func (c *Check) RereadOutdated(ctx context.Context, nodes []string, reads []work
 	}
 	c.Say("final reads have missed a write; reading again for up to %s", consistency.Convergence)
 	converged := c.Clock.Now() + consistency.Convergence
-	for last := false; len(keys) > 0 && !last && round.IsComplete() && c.Err == nil; keys = c.Outdated.Take() {
+	isOutdated := func(key string) bool {
+		_, isFound := keys[key]
+		return isFound
+	}
+	last := false
+	for len(keys) > 0 && !last && round.IsComplete() && c.Err == nil {
 		c.pause(ctx, rereadPause)
 		last = c.Clock.Now() >= converged
-		ops := lists.Filter(reads, func(op workloads.Op) bool { return op.F == "read" && keys[op.Key] })
+		ops := lists.Filter(reads, func(op workloads.Op) bool { return slices.ContainsFunc(keysShownBy(op), isOutdated) })
 		round = c.Read(ctx, clientloop.SameShares(nodes, ops), nil)
+		keys = c.Outdated.Take()
 	}
-	c.setAsideLost(keys)
+	if last && len(keys) > 0 {
+		c.setAsideLost(keys)
+	}
 	return round
 }
 
-// setAsideLost records the first of some outdated keys whose write no node has shown. A model that allows stale reads
-// also allows them at the end of a history, so its checker cannot tell such a lost write from a late one.
-func (c *Check) setAsideLost(keys map[string]bool) {
+// setAsideLost records the first of some keys that are still outdated after the time to converge. A model that allows
+// stale reads also allows them at the end of a history, so its checker cannot tell a lost write from a late one.
+func (c *Check) setAsideLost(keys map[string][]string) {
 	hasChecker := c.ReadsAreLatest() || c.Consistency == consistency.Eventual
-	if hasChecker || c.Known.Has(string(checkers.StaleRead), "") {
+	if hasChecker {
 		return
 	}
-	if lost := lists.Filter(slices.Sorted(maps.Keys(keys)), c.Outdated.isLost); len(lost) > 0 {
-		guess := grounds.ByGuess("missing-write", "if all nodes may stay behind like that, add `stale-read` to `known`")
-		detail := fmt.Sprintf("no node has shown it in %s for %s", lost[0], consistency.Convergence)
-		c.SetAside(guess, "an acknowledged write is missing from the healed cluster", detail)
+	excuse := grounds.ByGuess("missing-write", "if a node may stay behind like that, add `stale-read` to `known`")
+	if c.Known.Has(string(checkers.StaleRead), "") {
+		excuse = grounds.ByStatement("known-missing-write")
 	}
+	key := slices.Min(slices.Collect(maps.Keys(keys)))
+	detail := fmt.Sprintf("the nodes still disagreed about %s after %s", key, consistency.Convergence)
+	if nodes := slices.Compact(slices.Sorted(slices.Values(keys[key]))); len(nodes) > 0 {
+		detail = fmt.Sprintf("%s still lacked it on %s after %s", key, strings.Join(nodes, ", "), consistency.Convergence)
+	}
+	c.SetAside(excuse, "a write is missing from a node of the healed cluster", detail)
 }
 
 // pause waits between two rounds, even after an interruption, unless the time for the reads is then over.

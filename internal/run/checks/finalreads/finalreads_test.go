@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -132,12 +133,12 @@ func TestAFinalReadOfACollectionIsOutdatedIfItLacksAnElementThatNothingRemoved(t
 	}
 }
 
-func TestUnderAWeakerModelSomeNodeMustShowEachWrite(t *testing.T) {
+func TestUnderAWeakerModelEachNodeMustShowEachWrite(t *testing.T) {
 	const lag = 2 * time.Second
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.End = 4500 * time.Microsecond
 		c.Env.Consistency = consistency.Sequential
-		check := &Check{Env: c.Env}
+		check := New(c.Env)
 		if err := c.UseRegisters(100, check.Outdated.Observe).Run(ctx, ctx); err != nil {
 			t.Error(err)
 		}
@@ -145,8 +146,13 @@ func TestUnderAWeakerModelSomeNodeMustShowEachWrite(t *testing.T) {
 		check.Run(ctx)
 	}, map[string]probetest.Case{
 		"all nodes lag":         {Want: "nothing", Setup: lags(lag, "n1", "n2", "n3")},
-		"one node stays behind": {Want: "nothing", Setup: lags(time.Hour, "n2")},
-		"the write is lost":     {Want: "unknown an acknowledged write is missing", Setup: lags(time.Hour, "n1", "n2", "n3")},
+		"one node lags":         {Want: "nothing", Setup: lags(lag, "n2")},
+		"one node stays behind": {Want: "unknown a write is missing.* on n2 after 5s", Setup: lags(time.Hour, "n2")},
+		"the write is lost":     {Want: "unknown a write is missing.* on n1, n2, n3", Setup: lags(time.Hour, "n1", "n2", "n3")},
+		"stale reads are known": {Want: "valid", Setup: func(c *probetest.Cluster) {
+			lags(time.Hour, "n2")(c)
+			c.Env.Known = known.List{{Kind: string(checkers.StaleRead)}}
+		}},
 	})
 }
 

@@ -1,90 +1,96 @@
 package finalreads
 
 import (
-	"math"
 	"slices"
 	"sync"
 
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// Outdated finds the keys whose final reads miss an acknowledged write, so that they can be read again after a wait. It
-// never finds a key in a linearizable history. It is safe for concurrent use.
+// Outdated finds the keys whose final reads miss a write, so that they can be read again after a wait. Its zero value
+// is for a system whose reads show all earlier writes, and finds no register or collection in a linearizable history.
+// It is safe for concurrent use.
 type Outdated struct {
+	allows allowances
+
 	mu    sync.Mutex
 	keys  map[string]*trackedKey
-	found map[string]bool
+	found map[string][]string
+	// firstAnswers has the sorted result of each key's first final read since the last call of [Outdated.Take].
+	firstAnswers map[string][]int64
 }
 
-// trackedKey holds what a read of a register, a counter or a collection must return.
-type trackedKey struct {
-	// versions are the values of a register that were not overwritten before the final reads.
-	versions []version
-	// written is true if a write of the register was acknowledged.
-	written bool
-
-	// elements maps each element of a collection to true if it was added, and to false if it was removed.
-	elements map[int64]bool
-	// sum is the least value of a counter, which is the sum of its acknowledged additions.
-	sum int64
-	// isShown is true once a final read has missed nothing.
-	isShown bool
-	// mayBeTaken counts the removals whose result is unknown.
-	mayBeTaken int
-	// unsupported is true if the key has had an operation that this model does not know.
-	unsupported bool
+// allowances say what a correct system may do under its model, and so what shows that a value is overwritten.
+type allowances struct {
+	// staleReads is true if a read may return a value that was overwritten before the read began.
+	staleReads bool
+	// receding is true if a process may also read an older value than the one that it has last read or written.
+	receding bool
+	// dirtyReads is true if a read may return a value that is never committed.
+	dirtyReads bool
+	// mergedWrites is true if the nodes may accept writes of a key independently, and choose the winner later. With
+	// logical clocks, a write can then lose against an earlier one that its node had not yet received.
+	mergedWrites bool
 }
 
-// version is a value of a register. Its times are indices of events, or [never].
-type version struct {
-	value int64
-	// effective is the time by which the value had certainly been written.
-	effective int
-	// overwritten is the time by which an operation had shown a newer value.
-	overwritten int
+func allowancesOf(promises rundir.Promises) allowances {
+	if promises.ReadsAreLatest() {
+		return allowances{}
+	}
+	model := promises.Consistency
+	impliesAny := func(models ...consistency.Model) bool { return slices.ContainsFunc(models, model.Implies) }
+	isIsolation := model.Implies(consistency.ReadUncommitted)
+	ordersWrites := impliesAny(consistency.ParallelSnapshotIsolation, consistency.ConsistentView,
+		consistency.RepeatableRead)
+	return allowances{
+		staleReads:   true,
+		receding:     !impliesAny(consistency.Sequential, consistency.Causal),
+		dirtyReads:   isIsolation && !model.Implies(consistency.ReadCommitted),
+		mergedWrites: isIsolation && !ordersWrites,
+	}
 }
-
-const (
-	never = math.MaxInt
-	// noValue is the value of a register after a delete.
-	noValue = math.MinInt64
-)
 
 // Observe is called with each operation when it has completed.
 func (o *Outdated) Observe(op histories.Operation) {
-	if op.Key == "" || op.Type == histories.Fail || op.Stale {
+	if op.Type == histories.Fail || op.Stale {
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	k := o.track(op.Key)
 	switch {
-	case !op.Final || op.F != "read" || op.Type != histories.OK:
-	case k.isMissedBy(&op):
-		if o.found == nil {
-			o.found = make(map[string]bool)
+	case op.Key == "":
+		for _, step := range stepsOf(op) {
+			o.observe(&step)
 		}
-		o.found[op.Key] = true
+	case o.allows.staleReads && op.Final && op.F == "dequeue" && op.Type == histories.OK && op.Output.IsNil():
+		// The end of a drain shows that the queue is empty.
+		op.F = "read"
+		o.observe(&op)
 	default:
-		k.isShown = true
+		o.observe(&op)
 	}
-	k.apply(&op)
 }
 
-// Take returns the keys that were found since its last call.
-func (o *Outdated) Take() map[string]bool {
+// Take returns the keys that were found since its last call, each with the nodes that have missed a write. A key has no
+// nodes if their answers differ, and the history does not show which one is the newest.
+func (o *Outdated) Take() map[string][]string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	keys := o.found
 	o.found = nil
+	o.firstAnswers = nil
 	return keys
 }
 
-// isLost reports whether no final read of an outdated key has had all of its writes, on any node.
-func (o *Outdated) isLost(key string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return !o.track(key).isShown
+// observe takes an operation on a single key.
+func (o *Outdated) observe(op *histories.Operation) {
+	k := o.track(op.Key)
+	if op.Final && op.F == "read" && op.Type == histories.OK && !k.unsupported {
+		o.judge(k, op)
+	}
+	k.apply(op)
 }
 
 func (o *Outdated) track(key string) *trackedKey {
@@ -92,106 +98,40 @@ func (o *Outdated) track(key string) *trackedKey {
 		o.keys = make(map[string]*trackedKey)
 	}
 	if o.keys[key] == nil {
-		o.keys[key] = new(trackedKey)
+		o.keys[key] = &trackedKey{allows: o.allows}
 	}
 	return o.keys[key]
 }
 
-func (k *trackedKey) apply(op *histories.Operation) {
-	input, isNumber := op.Input.Int()
-	if pair, _ := op.Input.Ints(); op.F == "cas" && len(pair) == 2 {
-		input, isNumber = pair[1], true
-	}
-	deletes := op.F == "delete" && op.Input.IsNil()
-	if deletes {
-		input = noValue
-	}
-	output, hasOutput := op.Output.Int()
-	ok := op.Type == histories.OK
+// judge notes the key of a final read if that misses a write. If reads may be stale, it also compares the nodes,
+// because only they can tell whether an indeterminate write has taken effect, and which of two writes was the last.
+func (o *Outdated) judge(k *trackedKey, read *histories.Operation) {
+	nodes := o.found[read.Key]
 	switch {
-	case op.F == "read":
-		if hasOutput {
-			k.show(output, op)
-		}
-	case deletes, isNumber && (op.F == "write" || op.F == "cas"):
-		k.versions = append(k.versions, version{input, never, never})
-		if ok {
-			k.written = true
-			k.show(input, op)
-		}
-	case isNumber && (op.F == "add" || op.F == "add-and-get" || op.F == "append" || op.F == "enqueue"):
-		if ok {
-			k.sum += input
-		}
-		k.unsupported = k.unsupported || input < 0
-		// The removal of the element may have completed before this operation did.
-		if _, known := k.elements[input]; ok && !known {
-			k.setElement(input, true)
-		}
-	case op.F == "dequeue" && !ok:
-		k.mayBeTaken++
-	case op.F == "dequeue":
-		if hasOutput {
-			k.setElement(output, false)
-		}
-	default:
-		k.unsupported = true
+	case k.isMissedBy(read):
+		put(&o.found, read.Key, append(nodes, read.Node))
+	case o.allows.staleReads && o.differsFromFirst(read):
+		put(&o.found, read.Key, nodes)
 	}
 }
 
-func (k *trackedKey) setElement(element int64, present bool) {
-	if k.elements == nil {
-		k.elements = make(map[int64]bool)
+func (o *Outdated) differsFromFirst(read *histories.Operation) bool {
+	elements, _ := read.Output.Elements()
+	answer := slices.Sorted(slices.Values(elements))
+	if value, isNumber := read.Output.Int(); isNumber {
+		answer = []int64{value}
 	}
-	k.elements[element] = present
+	first, hasFirst := o.firstAnswers[read.Key]
+	if !hasFirst {
+		put(&o.firstAnswers, read.Key, answer)
+	}
+	return hasFirst && !slices.Equal(first, answer)
 }
 
-// show records that the register had a value during an operation, so that the values before it are overwritten.
-func (k *trackedKey) show(value int64, op *histories.Operation) {
-	shown := slices.IndexFunc(k.versions, func(v version) bool { return v.value == value && v.overwritten == never })
-	if shown < 0 {
-		// Either the read is stale, or the write has not completed yet.
-		return
+// put sets an entry of a map, which it makes if necessary. Most keys need only some of their maps.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = make(map[K]V)
 	}
-	k.versions[shown].effective = min(k.versions[shown].effective, op.Returned)
-	for i := range k.versions {
-		if v := &k.versions[i]; v.value != value && v.effective < op.Invoked {
-			v.overwritten = min(v.overwritten, op.Returned)
-		}
-	}
-	// A final read discards no versions, because a concurrent final read may still return them.
-	if !op.Final {
-		k.versions = slices.DeleteFunc(k.versions, func(v version) bool { return v.overwritten != never })
-	}
-}
-
-// isMissedBy reports whether a read that began after all writes misses one of them.
-func (k *trackedKey) isMissedBy(read *histories.Operation) bool {
-	if k.unsupported {
-		return false
-	}
-	if k.written {
-		value, hasValue := read.Output.Int()
-		if !hasValue {
-			value = noValue
-		}
-		return !slices.ContainsFunc(k.versions, func(v version) bool {
-			return v.value == value && v.overwritten > read.Invoked
-		})
-	}
-	if sum, isCounter := read.Output.Int(); isCounter {
-		return sum < k.sum
-	}
-	returned, isCollection := read.Output.Elements()
-	if !isCollection {
-		return false
-	}
-	returned = slices.Sorted(slices.Values(returned))
-	missing := 0
-	for element, present := range k.elements {
-		if _, has := slices.BinarySearch(returned, element); present && !has {
-			missing++
-		}
-	}
-	return missing > k.mayBeTaken
+	(*m)[key] = value
 }
