@@ -1,6 +1,9 @@
 package kafka
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -54,19 +57,21 @@ func (c *check) findFinalPolls(ops []histories.Operation) {
 	}
 }
 
+// ending is a final poll that has found the end of a log, after some messages or from the beginning.
+type ending struct {
+	poll *histories.Operation
+	// offset is behind the highest one that the poll has returned, or 0 if it has returned none.
+	offset int64
+}
+
 // collectFinal records how far a successful final poll has read each log, and whether it has found the end.
 func (c *check) collectFinal(op *histories.Operation) {
-	// A poll that only continues where others have stopped may find nothing in a log that is whole.
-	showsLog := make(map[string]bool)
-	asked, _ := op.Input.Micros()
-	for _, key := range rewound(asked) {
-		showsLog[key] = true
-	}
+	ends := make(map[string]int64)
 	for _, e := range entries(op.Output, Poll) {
-		showsLog[e.key] = true
-		l := c.log(e.key)
-		l.finalEnd = max(l.finalEnd, e.offset+1)
+		ends[e.key] = max(ends[e.key], e.offset+1)
 	}
+	asked, _ := op.Input.Micros()
+	fromBeginning := rewound(asked)
 	returned, _ := op.Output.Micros()
 	for _, m := range returned {
 		if m.F != Poll || !m.Value.IsNil() {
@@ -74,17 +79,30 @@ func (c *check) collectFinal(op *histories.Operation) {
 		}
 		l := c.log(m.Key)
 		l.ended[op.Node]++
-		if showsLog[m.Key] {
-			l.reread = op
+		// A poll that only continues where others have stopped may find nothing in a log that is whole.
+		if end, hasMessages := ends[m.Key]; hasMessages || slices.Contains(fromBeginning, m.Key) {
+			l.lastEndings[op.Node] = ending{poll: op, offset: end}
 		}
 	}
 }
 
-// hasShrunk reports whether a message was polled, but the final polls found the log to end before it on every node.
-// That is no proof of a loss, because a node may show a message late, and the final polls wait only for messages that
-// no client has polled.
-func (l *log) hasShrunk() bool {
-	return l.reread != nil && l.highest >= l.finalEnd && l.furthest.Returned < l.reread.Invoked
+// shortfall describes a message that was acknowledged or polled, although the final polls of a node later found the log
+// to end before it. It returns "" if there is none. That is no proof of a loss, because a node may show a message late.
+func (l *log) shortfall(key string) string {
+	for _, node := range slices.Sorted(maps.Keys(l.lastEndings)) {
+		end := l.lastEndings[node]
+		isEarlier := func(op *histories.Operation) bool {
+			return op != nil && op.Type == histories.OK && op.Returned < end.poll.Invoked
+		}
+		wasKnown := func(message int64) bool { return isEarlier(l.sends[message]) || isEarlier(l.polls[message].successful) }
+		for _, offset := range l.offsets {
+			if offset >= end.offset && slices.ContainsFunc(l.at[offset], wasKnown) {
+				return fmt.Sprintf("the final polls on %s found the end of %s before the message at offset %d, which had been "+
+					"acknowledged or polled, so it may be lost", cmp.Or(node, "a node"), key, offset)
+			}
+		}
+	}
+	return ""
 }
 
 // rewound returns the keys that an assignment or a poll asks for from the beginning.

@@ -20,6 +20,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -44,7 +45,7 @@ const (
 const rebalance = "rebalance"
 
 // Checker checks all logs of a history. Its result is incomplete if an acknowledged message was never polled, and the
-// history does not show whether it is lost, or if the final polls no longer find the last messages of a log.
+// history does not show whether it is lost, or if the final polls of a node do not find the last messages of a log.
 type Checker struct{ Limits checkers.Limits }
 
 // Name is "kafka".
@@ -66,16 +67,14 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		c.collectCommitted(&ops[i])
 	}
 	c.findFinalPolls(ops)
-	var shrunk []string
+	shortfall := ""
 	for _, key := range slices.Sorted(maps.Keys(c.logs)) {
 		if ctx.Err() != nil {
 			return checkers.Result{Verdict: checkers.Unknown, Summary: "the check was interrupted"}
 		}
 		c.logs[key].number()
 		c.checkLog(key, c.logs[key])
-		if c.logs[key].hasShrunk() {
-			shrunk = append(shrunk, key)
-		}
+		shortfall = cmp.Or(shortfall, c.logs[key].shortfall(key))
 	}
 	c.checkOrders(ops)
 	c.checkCycles(ops)
@@ -86,9 +85,8 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	switch {
 	case result.Verdict != checkers.Valid:
 		return result
-	case len(shrunk) > 0:
-		result.Summary = fmt.Sprintf("no final poll returned the message at offset %d of %s, which an earlier poll had "+
-			"returned, so it may be lost: %s", c.logs[shrunk[0]].highest, shrunk[0], result.Summary)
+	case shortfall != "":
+		result.Summary = shortfall + ": " + result.Summary
 	case c.dropped != nil:
 		result.Summary = fmt.Sprintf("a poll began behind the message at offset %d of %s, which an earlier poll had "+
 			"returned, so it is lost unless the log drops old messages on purpose: %s", c.dropped.offset, c.dropped.key,
@@ -140,10 +138,8 @@ type log struct {
 	highest   int64                          // that offset; -1: none
 	ended     map[string]int                 // node to the number of final polls that found the end
 	drained   *histories.Operation           // see [check.findFinalPolls]; nil: none
-	// finalEnd is the offset behind the highest one that a final poll has returned, or 0 if none has returned any.
-	finalEnd int64
-	// reread is the last final poll that has found the end after some messages, or from the beginning. It may be nil.
-	reread *histories.Operation
+	// lastEndings has the last ending that each node has shown.
+	lastEndings map[string]ending
 }
 
 // pollers are the operations that returned a message.
@@ -159,6 +155,7 @@ func (c *check) log(key string) *log {
 		l = &log{
 			sends: make(map[int64]*histories.Operation), committed: make(map[int64]bool), polls: make(map[int64]pollers),
 			at: make(map[int64][]int64), index: make(map[int64]int), highest: -1, ended: make(map[string]int),
+			lastEndings: make(map[string]ending),
 		}
 		c.logs[key] = l
 	}

@@ -136,10 +136,16 @@ func TestALogThatLacksAPolledMessageAtTheEndIsNotValid(t *testing.T) {
 		final string
 		want  checkers.Verdict
 	}{
-		"on every node":                {short + short, checkers.Unknown},
-		"with the whole log":           {`*3 poll ok [["poll","k",0]] [["poll","k",null]]`, checkers.Unknown},
-		"nothing new has arrived":      {`*3 poll ok [["poll","k",null]] [["poll","k",null]]`, checkers.Valid},
-		"on a node that lags":          {whole + short, checkers.Valid},
+		"on every node":             {short + short, checkers.Unknown},
+		"with the whole log":        {`*3 poll ok [["poll","k",0]] [["poll","k",null]]`, checkers.Unknown},
+		"nothing new has arrived":   {`*3 poll ok [["poll","k",null]] [["poll","k",null]]`, checkers.Valid},
+		"on one node":               {whole + short, checkers.Unknown},
+		"on a node that catches up": {short + strings.Replace(whole, "*4", "*3", 1), checkers.Valid},
+		"on a node that has had it": {strings.Replace(whole, "*4", "*3", 1) + short, checkers.Unknown},
+		"a message arrives later": {whole + `1 send info [["send","k",7]] [["send","k",7]]
+			*3 poll ok [["poll","k",null]] [["poll","k",[4,7]],["poll","k",null]]`, checkers.Valid},
+		"only another node has polled it": {`1 send ok [["send","k",7]] [["send","k",[4,7]]]` + "\n" + whole +
+			`*3 poll ok [["poll","k",null]] [["poll","k",[4,7]],["poll","k",null]]`, checkers.Unknown},
 		"the oldest one is dropped":    {`*3 poll ok [["poll","k",0]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Unknown},
 		"only newer ones are polled":   {`*3 poll ok [["poll","k",1]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Valid},
 		"the poll ends before the log": {`*3 poll ok [["poll","k",0]] [["poll","k",[0,5]]]`, checkers.Valid},
