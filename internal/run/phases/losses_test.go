@@ -31,6 +31,8 @@ type lossTrial struct {
 	seed      uint64
 	lasts     time.Duration
 	opsPerKey int
+	// onlyOn is the only node that has the loss. If it is empty, all nodes have it.
+	onlyOn string
 }
 
 // run returns the result and the history. If loses is true, a random key loses its last change at a random time.
@@ -44,7 +46,7 @@ func (l lossTrial) run(t *testing.T, loses bool) (result string, events []histor
 		if err != nil {
 			t.Fatal(err)
 		}
-		store := newForgetfulStore()
+		store := newForgetfulStore(l.onlyOn)
 		config := blindConfig(c)
 		config.Adapter = simulated.Adapter(store.open)
 		config.Disturbed = false
@@ -94,7 +96,12 @@ func TestNoRunThatLosesTheLastValueOfAKeyIsValid(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(10) {
-				lossTrial{workload: name, seed: seed, lasts: 100 * time.Millisecond, opsPerKey: 4 << (seed % 5)}.check(t)
+				trial := lossTrial{workload: name, seed: seed, lasts: 100 * time.Millisecond, opsPerKey: 4 << (seed % 5)}
+				trial.check(t)
+				if seed%3 == 0 {
+					trial.onlyOn = []string{"n2", "n3"}[seed%2]
+					trial.check(t)
+				}
 			}
 			// Few operations for each key give the thousands of keys of a very long run.
 			long := lossTrial{workload: name, seed: 7, lasts: 5 * time.Second, opsPerKey: 2}
@@ -136,16 +143,22 @@ func unreadKey(events []histories.Event, nodes int) string {
 }
 
 func TestAWeakerModelAllowsNoLossThatLasts(t *testing.T) {
-	for _, name := range []string{"register", "list-append", "set", "counter", "queue"} {
-		for _, model := range []consistency.Model{consistency.Sequential, consistency.Regular, consistency.Eventual} {
-			workload, _ := load.Workloads[name](load.Options{})
+	for _, name := range slices.Sorted(maps.Keys(load.Workloads)) {
+		for _, modelName := range consistency.Names() {
+			model := consistency.Model(modelName)
+			workload, _ := load.Workloads[name](load.Options{Nodes: []string{"n1", "n2", "n3"}})
+			promiser, hasModels := workload.(workloads.Promiser)
 			// An eventual queue may deliver an element again, so it may lose a dequeue.
-			if workload.(workloads.Promiser).Promise(model) != nil || name == "queue" && model == consistency.Eventual {
+			if !hasModels || promiser.Promise(model) != nil || name == "queue" && model == consistency.Eventual {
 				continue
 			}
-			for seed := range uint64(2) {
-				lossTrial{workload: name, model: model, seed: seed, lasts: 100 * time.Millisecond, opsPerKey: 4}.check(t)
-			}
+			t.Run(name+"/"+modelName, func(t *testing.T) {
+				for seed, onlyOn := range []string{"", "n2", "", "n3"} {
+					trial := lossTrial{workload: name, model: model, onlyOn: onlyOn, lasts: 100 * time.Millisecond, opsPerKey: 4}
+					trial.seed = uint64(seed)
+					trial.check(t)
+				}
+			})
 		}
 	}
 }

@@ -21,13 +21,21 @@ type forgetfulStore struct {
 	mu    sync.Mutex
 	store *kv.Store
 	// before has what each key held before its last change.
-	before  map[string]kv.Found
-	victim  string
+	before map[string]kv.Found
+	victim string
+	// onlyOn is the only node that loses the change. If it is empty, all nodes do.
+	onlyOn  string
 	clients int
 }
 
-func newForgetfulStore() *forgetfulStore {
-	return &forgetfulStore{store: kv.New(), before: make(map[string]kv.Found)}
+func newForgetfulStore(onlyOn string) *forgetfulStore {
+	return &forgetfulStore{store: kv.New(), before: make(map[string]kv.Found), onlyOn: onlyOn}
+}
+
+// forgetfulNode is the store as the clients of one node see it.
+type forgetfulNode struct {
+	*forgetfulStore
+	name string
 }
 
 // lose chooses the victim among the keys that have changed so far. choose gets their number.
@@ -39,7 +47,7 @@ func (s *forgetfulStore) lose(choose func(int) int) {
 }
 
 // Do implements [refclient.Transport].
-func (s *forgetfulStore) Do(ctx context.Context, command kv.Command, _ bool) (kv.Result, error) {
+func (s forgetfulNode) Do(ctx context.Context, command kv.Command, _ bool) (kv.Result, error) {
 	time.Sleep(time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,10 +98,10 @@ func (s *forgetfulStore) apply(command kv.Command) kv.Result {
 }
 
 // forget takes the last change of the victim out of the answer to a read.
-func (s *forgetfulStore) forget(read kv.Action, found *kv.Found) {
+func (s forgetfulNode) forget(read kv.Action, found *kv.Found) {
 	old := s.before[s.victim]
 	switch {
-	case s.victim == "":
+	case s.victim == "", s.onlyOn != "" && s.onlyOn != s.name:
 	case read.Op == kv.Get && read.Key == s.victim:
 		*found = old
 	case read.Op == kv.Range && read.Key <= s.victim && s.victim < read.End:
@@ -117,11 +125,11 @@ func (s *forgetfulStore) Changes(_ context.Context, from, to string, after int64
 	return changes, max(after, int64(upTo)), nil
 }
 
-func (s *forgetfulStore) open(string) systems.KV {
+func (s *forgetfulStore) open(node string) systems.KV {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clients++
-	return &forgetfulClient{refclient.Client{Transport: s, ID: fmt.Sprint("c", s.clients)}}
+	return &forgetfulClient{refclient.Client{Transport: forgetfulNode{s, node}, ID: fmt.Sprint("c", s.clients)}}
 }
 
 // forgetfulClient adds the operations of Maelstrom's workloads to those of the reference node.
@@ -154,7 +162,7 @@ func (c *forgetfulClient) ReadTotal(ctx context.Context) (histories.Reply, error
 
 // Send uses a list for each log, and the positions in it as offsets.
 func (c *forgetfulClient) Send(ctx context.Context, key string, message int64) (offset int64, err error) {
-	s := c.Transport.(*forgetfulStore)
+	s := c.Transport.(forgetfulNode)
 	time.Sleep(time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
