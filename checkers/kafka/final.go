@@ -72,6 +72,9 @@ func (c *check) collectFinal(op *histories.Operation) {
 	}
 	asked, _ := op.Input.Micros()
 	fromBeginning := rewound(asked)
+	for _, key := range fromBeginning {
+		c.log(key).rereadOn[op.Node] = true
+	}
 	returned, _ := op.Output.Micros()
 	for _, m := range returned {
 		if m.F != Poll || !m.Value.IsNil() {
@@ -100,6 +103,18 @@ func (l *log) shortfall(key string) string {
 				return fmt.Sprintf("the final polls on %s found the end of %s before the message at offset %d, which had been "+
 					"acknowledged or polled, so it may be lost", cmp.Or(node, "a node"), key, offset)
 			}
+		}
+	}
+	return ""
+}
+
+// unreadEnd describes a node whose final polls have begun to read the log, but have run out of time before its end. It
+// returns "" if there is none.
+func (l *log) unreadEnd(key string) string {
+	for _, node := range slices.Sorted(maps.Keys(l.rereadOn)) {
+		if _, hasEnded := l.lastEndings[node]; !hasEnded {
+			return fmt.Sprintf("the final polls on %s did not reach the end of %s, so raise --op-timeout or lower "+
+				"--ops-per-key", cmp.Or(node, "a node"), key)
 		}
 	}
 	return ""

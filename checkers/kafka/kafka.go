@@ -74,7 +74,7 @@ func (k Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		}
 		c.logs[key].number()
 		c.checkLog(key, c.logs[key])
-		shortfall = cmp.Or(shortfall, c.logs[key].shortfall(key))
+		shortfall = cmp.Or(shortfall, c.logs[key].shortfall(key), c.logs[key].unreadEnd(key))
 	}
 	c.checkOrders(ops)
 	c.checkCycles(ops)
@@ -140,6 +140,8 @@ type log struct {
 	drained   *histories.Operation           // see [check.findFinalPolls]; nil: none
 	// lastEndings has the last ending that each node has shown.
 	lastEndings map[string]ending
+	// rereadOn has the nodes on which a final poll has asked for the log from its beginning.
+	rereadOn map[string]bool
 }
 
 // pollers are the operations that returned a message.
@@ -155,7 +157,7 @@ func (c *check) log(key string) *log {
 		l = &log{
 			sends: make(map[int64]*histories.Operation), committed: make(map[int64]bool), polls: make(map[int64]pollers),
 			at: make(map[int64][]int64), index: make(map[int64]int), highest: -1, ended: make(map[string]int),
-			lastEndings: make(map[string]ending),
+			lastEndings: make(map[string]ending), rereadOn: make(map[string]bool),
 		}
 		c.logs[key] = l
 	}

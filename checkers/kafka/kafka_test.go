@@ -148,7 +148,7 @@ func TestALogThatLacksAPolledMessageAtTheEndIsNotValid(t *testing.T) {
 			`*3 poll ok [["poll","k",null]] [["poll","k",[4,7]],["poll","k",null]]`, checkers.Unknown},
 		"the oldest one is dropped":    {`*3 poll ok [["poll","k",0]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Unknown},
 		"only newer ones are polled":   {`*3 poll ok [["poll","k",1]] [["poll","k",[3,6]],["poll","k",null]]`, checkers.Valid},
-		"the poll ends before the log": {`*3 poll ok [["poll","k",0]] [["poll","k",[0,5]]]`, checkers.Valid},
+		"the poll ends before the log": {`*3 poll ok [["poll","k",0]] [["poll","k",[0,5]]]`, checkers.Unknown},
 	} {
 		result := Checker{}.Check(t.Context(), &checkers.Run{History: historyOf(t, polled+c.final)})
 		if result.Verdict != c.want {
