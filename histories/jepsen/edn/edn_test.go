@@ -156,8 +156,9 @@ func drawForm(t *rapid.T, depth int) Value {
 	case List, Vector, Set:
 		v.Items = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) Value { return drawForm(t, depth-1) }), 0, 4).Draw(t, "items")
 	case Map:
-		for range 2 * rapid.IntRange(0, 3).Draw(t, "pairs") {
-			v.Items = append(v.Items, drawForm(t, depth-1))
+		form := rapid.Custom(func(t *rapid.T) Value { return drawForm(t, depth-1) })
+		for _, key := range rapid.SliceOfNDistinct(form, 0, 3, Value.String).Draw(t, "keys") {
+			v.Items = append(v.Items, key, form.Draw(t, "value"))
 		}
 	case Tagged:
 		v.Text, v.Items = name.Filter(func(s string) bool { return s[0] != '_' }).Draw(t, "tag"), []Value{drawForm(t, depth-1)}
