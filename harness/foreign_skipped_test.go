@@ -21,7 +21,7 @@ func TestAProcessWithANameIsRefusedIfItActsLikeAClient(t *testing.T) {
 		"reader\t:ok\t:read\t3\n":                       StatusUsage,
 		logger + "reader\t:invoke\t:read\tnil\n":        StatusUsage,
 		logger + ":nemesis\t:info\t:kill\tnil\n":        StatusValid,
-		":type :ok :f :read}\n":                         StatusValid,
+		logger + ":type :ok :f :read}\n":                StatusValid,
 		"WARN jepsen.core - retry of :invoke :read 3\n": StatusValid,
 	})
 }

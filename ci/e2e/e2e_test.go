@@ -326,8 +326,8 @@ func TestASignalEndsACheckAtOnce(t *testing.T) {
 		if err := c.Process.Signal(signal); err != nil {
 			t.Fatal(err)
 		}
-		if status := c.status(t); status != 3 || c.out.Len() > 0 {
-			t.Errorf("%s: exit status %d, want 3 without a message\n%s", signal, status, c.out.String())
+		if status := c.status(t); status != 3 || !strings.Contains(c.out.String(), "interrupted") {
+			t.Errorf("%s: exit status %d, want 3 with a message\n%s", signal, status, c.out.String())
 		}
 	}
 }

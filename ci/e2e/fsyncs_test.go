@@ -35,7 +35,11 @@ func TestAMissingFsyncIsDetectedWithoutACrash(t *testing.T) {
 		status int
 		text   string
 	}{"": {0, "had its fsync"}, mutant: {1, "as durable, but no fsync had covered the entry"}} {
-		c := newChecker(t, "run", "--nodes=3", "--time-limit=2s", "--min-ok=1", "--schedule="+slow, "--node-binary="+node)
+		args := []string{"run", "--nodes=3", "--time-limit=2s", "--min-ok=1", "--schedule=" + slow}
+		if node != "" {
+			args = append(args, "--node-binary="+node)
+		}
+		c := newChecker(t, args...)
 		status, summary := c.run(t), ""
 		for _, result := range readVerdict(t, c.runDir(t)).Results {
 			if result.Checker == "fsyncs" {
