@@ -18,7 +18,7 @@ import (
 )
 
 // nestedModules is a copy of the modules below systems/, because neither go install nor go:embed reaches into a
-// directory with a go.mod of its own. A test compares it with the originals, and writes it with -update.
+// directory with a go.mod of its own. "go generate ." writes it in the root directory.
 // It is text in the format of txtar, so that a change can be reviewed and merged.
 //
 //go:embed modules.txtar
