@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/raftnode"
 )
 
 // reference returns the reference node, which is part of this test binary.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/hunt"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 

@@ -2,7 +2,7 @@
 
 package checkers
 
-import "github.com/capsize-raft/capsize/checkers/internal/check"
+import "github.com/capsize-raft/capsize/internal/checkers/check"
 
 // Run is the input of every checker: a finished run, read from its directory.
 //
@@ -13,7 +13,7 @@ import "github.com/capsize-raft/capsize/checkers/internal/check"
 //		Traces map[string]string
 //		// Logs has the path of the output of each node that has one.
 //		Logs map[string]string
-//		// Messages has the path of each node's record of its messages, which package histories/messages reads.
+//		// Messages has the path of each node's record of its messages, which package internal/histories/messages reads.
 //		Messages map[string]string
 //		// Assertions has the paths of the files that an SDK of Antithesis wrote, one for each start of a node's process.
 //		Assertions map[string][]string

@@ -14,7 +14,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Verdict is the decision of a checker. Its values are ordered by severity: see [Worse].

@@ -3,7 +3,7 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/consensus"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 )
 
 // Agreement checks that the nodes have the same state after everything is healed: content, log, members, or other parts

@@ -3,7 +3,7 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/coverage"
+	"github.com/capsize-raft/capsize/internal/checkers/coverage"
 )
 
 // Demand is a requirement on the faults of a run: how often they must take effect, for how long, and with how many

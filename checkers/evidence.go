@@ -3,8 +3,8 @@ package checkers
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // BrokenAssumption is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that

@@ -3,10 +3,10 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
-	"github.com/capsize-raft/capsize/checkers/internal/excuses"
-	"github.com/capsize-raft/capsize/checkers/internal/judging"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 )
 
 // ApplyExcuses gives each finding of an invalid result its excuse, if it has one, and returns the result that the most

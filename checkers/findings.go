@@ -3,8 +3,8 @@ package checkers
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Findings builds the result of a workload's checker.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/checktest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 

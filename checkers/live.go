@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Live checks a run in progress. Its alarms are definite; without an alarm the checkers of the finished run decide.

@@ -3,9 +3,9 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
-	"github.com/capsize-raft/capsize/checkers/internal/operations"
-	"github.com/capsize-raft/capsize/checkers/transactions"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
+	"github.com/capsize-raft/capsize/internal/checkers/transactions"
 )
 
 // Errors groups the errors that clients received, and detects unexpected ones: those that are not documented, do not

@@ -3,7 +3,7 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 )
 
 // Assertions checks the assertions that a system reports with an SDK of Antithesis. An assertion of the types Always,

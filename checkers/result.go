@@ -3,8 +3,8 @@ package checkers
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Result is what one checker found. Its JSON has the evidence, too, under the key that the evidence names.

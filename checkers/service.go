@@ -3,10 +3,10 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/check"
-	"github.com/capsize-raft/capsize/checkers/internal/service"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 )
 
 // Liveness checks that the cluster recovers after everything is healed: each node must complete some operation with ok

@@ -3,7 +3,7 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/statistics"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 )
 
 // Availability measures outages, and the recovery time after each fault. It is never invalid, since a cluster without a

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/capsize-raft/capsize/checkers/internal/checktest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func TestAResultSaysWhetherItsCheckerDependsOnTime(t *testing.T) {

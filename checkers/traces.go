@@ -3,7 +3,7 @@ package checkers
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/checkers/internal/traces"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 )
 
 // Fsyncs compares the traces with the fsyncs that reached the nodes' disks. Between the append of an entry and the

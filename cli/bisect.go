@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/bisect"
+	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/capsize-raft/capsize/clusters/docker"
-	"github.com/capsize-raft/capsize/clusters/local"
-	"github.com/capsize-raft/capsize/clusters/ssh"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/internal/deploy/kubernetes"
-	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/clusters/docker"
+	"github.com/capsize-raft/capsize/internal/clusters/kubernetes"
+	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/clusters/local"
+	"github.com/capsize-raft/capsize/internal/clusters/ssh"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
 

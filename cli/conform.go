@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/conform"
+	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
 

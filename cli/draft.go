@@ -15,10 +15,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/draft"
-	"github.com/capsize-raft/capsize/internal/lab"
+	"github.com/capsize-raft/capsize/internal/commands/draft"
+	"github.com/capsize-raft/capsize/internal/commands/lab"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 const schemaLine = "# yaml-language-server: $schema=" + schemaFile

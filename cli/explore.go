@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/commands/jobs"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"

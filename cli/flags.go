@@ -11,12 +11,12 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/systems/maelstrom"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/mistakes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems/maelstrom"
 )
 
 // values returns the values that a flag accepts; nil if they cannot be listed.

@@ -16,9 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/internal/draft"
+	"github.com/capsize-raft/capsize/internal/commands/draft"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 const initHelp = `Create a system file with comments, by default system.yaml, and its schema for

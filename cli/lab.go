@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/lab"
+	"github.com/capsize-raft/capsize/internal/commands/lab"
 )
 
 func newLab(status *harness.Status) *cobra.Command {

@@ -20,15 +20,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/commands/jobs"
+	"github.com/capsize-raft/capsize/internal/systems/maelstrom"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/systems/maelstrom"
 )
 
 // Main runs the command line of this process, and exits with its status.

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/programs/namespace"
+	"github.com/capsize-raft/capsize/internal/programs/namespace"
 	"github.com/capsize-raft/capsize/reports"
 )
 

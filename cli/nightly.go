@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/capsize-raft/capsize/cli/internal/jobs"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/commands/jobs"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )

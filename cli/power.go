@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/mutants"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/commands/mutants"
 	"github.com/capsize-raft/capsize/reports"
 )
 

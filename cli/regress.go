@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -16,11 +16,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/search/repeat"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness/hunt"
-	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
 )
 
 func TestTheRowsOfKnownBugsAreAligned(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/histories/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -157,7 +157,7 @@ func newExport() *cobra.Command {
 		Use: "export DIR FILE", Short: "Export a history for Jepsen or Porcupine",
 		Long: `Write the history of a run to a new file, in the format of Jepsen's checkers,
 Elle and Knossos. If FILE ends in .json, write Porcupine's events instead, for a
-model with the inputs and outputs of package histories/porcupinejson.
+model with the inputs and outputs of package internal/histories/porcupinejson.
 
 If FILE ends in a slash, it is a new directory with a file for each key.
 Jepsen's checkers need that, since they do not recognise keys in a file.`,

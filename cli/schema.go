@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/cli/internal/schema"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/harness/regress"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/commands/schema"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // fileTypes are the types into which the kinds of YAML files are decoded.

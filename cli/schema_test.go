@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // validators returns a function that validates YAML with the schema of a kind, by a library that editors could use.
@@ -71,8 +71,8 @@ func kindOf(text []byte) string {
 
 func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 	validate, checkout, seen := validators(t), os.DirFS(".."), make(map[string]int)
-	const shared = "systems/library/store.yaml"      // the second half of the file of each library
-	const partial = "systems/dragonboat/groups.yaml" // replaces some keys of a file
+	const shared = "internal/systems/library/store.yaml"      // the second half of the file of each library
+	const partial = "internal/systems/dragonboat/groups.yaml" // replaces some keys of a file
 	withOwnFormats := []string{"ci/bench/planted", "ci/lint", "ci/truth"}
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/serve"
+	"github.com/capsize-raft/capsize/internal/commands/serve"
 	"github.com/capsize-raft/capsize/reports"
 )
 

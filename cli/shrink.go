@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/shrink"
+	"github.com/capsize-raft/capsize/internal/search/shrink"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
 
 func newTrace() *cobra.Command {

@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/harness/regress"
-	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // Each file is right only if its anchors take effect.

@@ -1,6 +1,6 @@
 // Package clusters defines where a system under test runs. A [Cluster] is a set of machines:
-// processes on this machine (clusters/local), containers with sshd (clusters/docker), or existing
-// hosts (clusters/ssh). It copies files to them, starts the nemesis agent, and knows the address of
+// processes on this machine (internal/clusters/local), containers with sshd (internal/clusters/docker), or existing
+// hosts (internal/clusters/ssh). It copies files to them, starts the nemesis agent, and knows the address of
 // each node. The agent, not the cluster, starts the system under test.
 package clusters
 

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/clusters/scratch"
-	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/customfault"
 	"github.com/capsize-raft/capsize/internal/run/ownchecks"
 	"github.com/capsize-raft/capsize/nemesis"

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/raftnode"
 )
 
 func shardsOf(p *Plan) (systems.Groups, error) {

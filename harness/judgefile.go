@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories/files"
-	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/foreign/export"
 	"github.com/capsize-raft/capsize/internal/foreign/historyfile"
+	"github.com/capsize-raft/capsize/internal/histories/files"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/nemesis/schedule"

@@ -16,15 +16,15 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/mistakes"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // KnownFindings are findings that are counted, but are no violations. An item is the word "shipped" for the open bugs

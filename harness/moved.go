@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // This file lets a run repeat in another checkout than the one that made it, as when it comes from a CI job.

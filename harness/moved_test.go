@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // checkoutWith returns a new directory with some system files.

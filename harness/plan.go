@@ -13,14 +13,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
-	"github.com/capsize-raft/capsize/mistakes"
-	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/reports"
 )
 

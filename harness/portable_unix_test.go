@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
 )
 
 // slowGit holds a lock in the repository until it is interrupted, unless the repository has the file "small".

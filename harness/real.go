@@ -6,15 +6,15 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
-	"github.com/capsize-raft/capsize/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/systems/raftnode"
+	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )

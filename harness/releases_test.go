@@ -8,12 +8,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/systems/dragonboat"
-	"github.com/capsize-raft/capsize/systems/etcdraft"
-	"github.com/capsize-raft/capsize/systems/hashicorp"
-	"github.com/capsize-raft/capsize/systems/library"
-	"github.com/capsize-raft/capsize/systems/nats"
-	"github.com/capsize-raft/capsize/systems/rqlite"
+	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
+	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
+	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
+	"github.com/capsize-raft/capsize/internal/systems/library"
+	"github.com/capsize-raft/capsize/internal/systems/nats"
+	"github.com/capsize-raft/capsize/internal/systems/rqlite"
 )
 
 func TestTheDefaultReleaseIsThatOfTheNodeAndOfTheShippedBugs(t *testing.T) {

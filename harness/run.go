@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
-	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"

@@ -15,12 +15,12 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/harness/conform"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
-	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/raftnode"
 )
 
 // Each file is a plan.yaml that an earlier version wrote. The latest has a value other than the default for every key.

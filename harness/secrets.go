@@ -15,16 +15,16 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // resolveSecrets reads the secrets that the plan and its system file name, and adopts those that they have in clear

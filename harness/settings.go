@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/mistakes"
-	"github.com/capsize-raft/capsize/systems/command"
-	"github.com/capsize-raft/capsize/systems/library"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
+	"github.com/capsize-raft/capsize/internal/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 // referenceSettings are flags of the reference node. The first value of each is the default, and a value that is listed

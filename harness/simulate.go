@@ -18,10 +18,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/simulation/reference"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/simulation/reference"
 	"github.com/capsize-raft/capsize/workloads"
 )
 

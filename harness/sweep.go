@@ -16,9 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/simulation/reference"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/simulation/reference"
 )
 
 // Sweep simulates a plan with many seeds, on all processors.

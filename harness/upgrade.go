@@ -12,9 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/programs"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/programs"
 	"github.com/capsize-raft/capsize/systems"
 )
 

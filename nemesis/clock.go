@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // changeClock changes the clocks that a process reads, and no others.

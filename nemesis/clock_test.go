@@ -16,9 +16,9 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/clock"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
 // withClocks makes the nodes' clocks ready, and skips where they cannot be changed.

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // damageFiles kills processes, changes their data files, and restarts them.

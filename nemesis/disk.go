@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // failDisk makes the disk of running processes fail, or slow.

@@ -21,7 +21,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 )
 
 // keepIn is the directory in which a node keeps data; it keeps none without.

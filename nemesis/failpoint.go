@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/scheduler"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 )
 
 // failpoint acts at a named place of the system's own code.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
 // hostClock changes the clock of whole machines.

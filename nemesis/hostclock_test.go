@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
 func TestWhatAHostsClockDidIsHeldAgainstWhatItShould(t *testing.T) {

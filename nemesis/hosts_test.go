@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
 // These tests have hosts with second addresses, firewalls and old kernels. The witnesses are perl, nft and the kernel's

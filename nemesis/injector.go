@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/nemesis/network"
+	"github.com/capsize-raft/capsize/internal/nemesis/processes"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
-	"github.com/capsize-raft/capsize/nemesis/agent/limits"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/membership"
-	"github.com/capsize-raft/capsize/nemesis/network"
-	"github.com/capsize-raft/capsize/nemesis/processes"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

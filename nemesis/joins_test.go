@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

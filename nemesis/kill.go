@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/stall"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // kill ends processes with SIGKILL, and restarts them.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 func (f *fixture) loss() *control.LostError {

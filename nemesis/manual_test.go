@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/scheduler"
+	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 )
 
 // manualRun is a run of a schedule whose steps begin and end when the test says so. With fixed times, a busy machine

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

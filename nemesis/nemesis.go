@@ -29,10 +29,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/scheduler"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
-	"github.com/capsize-raft/capsize/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
-	"github.com/capsize-raft/capsize/nemesis/network"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/network"
 )
 
 // badNetwork delays, loses, duplicates, reorders or corrupts packets between nodes, limits the bandwidth, or resets

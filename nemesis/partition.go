@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // partition cuts directed pairs of nodes, and of nodes and clients.

@@ -3,7 +3,7 @@ package nemesis
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
 // pause stops processes with SIGSTOP, and resumes them.

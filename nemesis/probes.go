@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
 // probeStep stands for the step of the faults with which the harness probes a cluster whose other faults are all

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // readdress kills processes, gives their nodes other IP addresses, and restarts them.

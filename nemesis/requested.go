@@ -6,7 +6,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/capsize-raft/capsize/nemesis/maintenance"
+	"github.com/capsize-raft/capsize/internal/nemesis/maintenance"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/nemesis/internal/catalog"
+	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -21,8 +21,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/agent/limits"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 )
 
 // needAbility skips where the machine does not let a process be limited so.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/scheduler"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

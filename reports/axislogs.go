@@ -3,8 +3,8 @@ package reports
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/reports/excerpt"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // logScene has the lines of a node that the page lists below the time axis.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/reports/causes"
-	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
 // Cause returns the likely cause of an invalid run; none for another verdict.

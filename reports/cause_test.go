@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
 // causeIn returns the likely cause on a run's page; "" for none.

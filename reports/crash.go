@@ -8,9 +8,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/reports/traceback"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
-	"github.com/capsize-raft/capsize/reports/internal/traceback"
 )
 
 // crash is what a node has printed when it crashed.

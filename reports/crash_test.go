@@ -9,9 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/traceback"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/reports/internal/traceback"
-	"github.com/capsize-raft/capsize/reports/pictures"
 )
 
 var pythonCrash = slices.Concat(

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // detail chooses the operations that the page holds individually, where it cannot hold all. The others are counted in

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // detailOf is the choice among operations with a violation in the middle of the run, and a fault.

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
-	"github.com/capsize-raft/capsize/reports/excerpt"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // Excerpts of the nodes' logs and traces around a violation, a column for each, next to the operations and faults.

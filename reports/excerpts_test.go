@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 func TestASummaryOfATraceDoesNotReachAcrossAMarkedLine(t *testing.T) {

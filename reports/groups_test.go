@@ -10,8 +10,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/reports/live"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/live"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // groupsRun is a run with groups whose terms are the same, but not their leaders. The last group has the keys, and

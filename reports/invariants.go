@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // invariantView is a violated invariant of Raft: the conflicting events of the nodes' traces, with the events that led

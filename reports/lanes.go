@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports/internal/leadcount"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/leadcount"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // stay is a time in which a node's polled status did not change.

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // logQuote is a line of a node's log that explains a failure, with the words that introduce it. Line is empty if

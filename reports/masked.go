@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // masked returns the run as every report shows it, without secrets. Names and paths are not masked, because a password

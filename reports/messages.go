@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/messages"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/histories/messages"
 )
 
 const (

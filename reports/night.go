@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports/trends"
+	"github.com/capsize-raft/capsize/internal/reports/trends"
 )
 
 // Night is a nightly run: nightly.json, the input of its page and its other reports.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/reports/trends"
+	"github.com/capsize-raft/capsize/internal/reports/trends"
 )
 
 // ran is a test of a night with a run of that verdict.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 // The script reads the scene as JSON, a line end, and columns of integers, each a zigzag varint as in

@@ -12,7 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/ci/browser"
+	"github.com/capsize-raft/capsize/internal/base/browser"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 

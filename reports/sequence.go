@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
 // sequence is a diagram of events: a vertical lane for each node, in order of time, and an arrow for each message that

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // This file counts what the nodes sent and logged during a stall. Nothing changes in a stall, so what the nodes repeat,

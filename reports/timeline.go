@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // timeOfLine returns the time of a line of a node's log, if the line has a timestamp.

@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // clock writes a time of the run as the checkers' explanations do.

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
-	"github.com/capsize-raft/capsize/simulation/network"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )

@@ -19,10 +19,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
+	"github.com/capsize-raft/capsize/internal/simulation/faults"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
-	"github.com/capsize-raft/capsize/simulation/faults"
-	"github.com/capsize-raft/capsize/simulation/network"
 )
 
 // cluster has the nodes of one seed.

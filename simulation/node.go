@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 	"github.com/capsize-raft/capsize/raftnode/files"
-	"github.com/capsize-raft/capsize/simulation/network"
 )
 
 // Node is what a node of the system under test gets: its name, its network, its disk and its clock. There is a new one

@@ -28,9 +28,9 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"

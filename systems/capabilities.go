@@ -145,7 +145,7 @@ type Capabilities struct {
 	// is named trace.jsonl, trace.jsonl.gz or trace.jsonl.zst.
 	Artifacts func(node string) map[string]string
 	// Messages is the file with the record of a node's messages, below the host's directory: see package
-	// [github.com/capsize-raft/capsize/histories/messages].
+	// [github.com/capsize-raft/capsize/internal/histories/messages].
 	Messages string
 	// Version runs the program on this machine and returns its output, which begins with the version.
 	Version func(ctx context.Context) (string, error)

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/ordered"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/ordered"
 )
 
 // nameAnomaly enters in a violation the anomaly that its core proves, if any, and the operations that it is about.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/internal/lag"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/lag"
 )
 
 // cluster is what an explanation must know of the cluster before it calls a write lost.

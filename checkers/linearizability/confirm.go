@@ -7,11 +7,11 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/models"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // A bug in the fast methods for registers could accept a wrong history, and nobody would notice. So Porcupine checks

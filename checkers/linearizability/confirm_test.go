@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/internal/written"
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // bothWays checks the registers of a history in memory and from a file.

@@ -7,11 +7,11 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/ordered"
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/ordered"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // Method names the algorithm that decided a key.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/internal/soak"
-	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // A model that accepts every step stands for a fast method with a bug: the two disagree in the same way.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/ordered"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/ordered"
 )
 
 // objectText explains why a core of operations on a list, a set, a counter or a queue has no linearization.

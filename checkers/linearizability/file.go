@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // CheckFile checks the history in a file as [Checker.Check] checks that of run, which it ignores. It is

@@ -13,10 +13,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/internal/soak"
-	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // revise gives answers the revisions of a counter of completions, and a few that lie.

@@ -24,10 +24,10 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/checkers/internal/written"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 func ofRegisters() *Checker { return &Checker{Model: register(), Object: Register} }

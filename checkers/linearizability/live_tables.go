@@ -3,7 +3,7 @@ package linearizability
 import (
 	"hash/maphash"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
 )
 
 // A Live looks up a key and a process twice for each operation. A map would take longer than the check itself.

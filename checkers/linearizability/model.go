@@ -5,8 +5,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/models"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // Model returns the sequential specification of an object; the zero value for [Any].

@@ -10,9 +10,9 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // collection is a model of a list, a set or a counter: its state is the elements.

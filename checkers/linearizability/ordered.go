@@ -3,10 +3,10 @@ package linearizability
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/ordered"
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/ordered"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // ByOrder: the results force the order of the operations (package ordered).

@@ -8,7 +8,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // Porcupine supports only a time-out, at which it leaks a goroutine. Here it ends because its model rejects

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/internal/written"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // refusedSwap returns a history in which the register holds 16, and a swap that expects a value is refused with 16.

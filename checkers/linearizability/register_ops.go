@@ -1,8 +1,8 @@
 package linearizability
 
 import (
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
 )
 
 // registerRequest decodes the request of a register operation: its kind and its arguments. It is not ok

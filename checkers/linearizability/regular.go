@@ -6,9 +6,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
 )
 
 // demand selects the reads that must show all completed changes, by their position. Every read must return only what

@@ -8,10 +8,10 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers/internal/polygraph"
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/internal/checkers/polygraph"
 )
 
 // Unlike linearizability, sequential consistency does not compose: each key may have an order although all keys

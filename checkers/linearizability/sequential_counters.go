@@ -1,8 +1,8 @@
 package linearizability
 
 import (
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // counterSum is a sum that the counter of a key may have.

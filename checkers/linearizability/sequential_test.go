@@ -11,9 +11,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/checkers/internal/soak"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/internal/checkers/soak"
 )
 
 // replicas describes a store whose reads lag behind its changes.

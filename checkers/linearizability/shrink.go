@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // shrinker reduces a violated history to what a reader can follow. Each step leaves out only operations

@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 const (

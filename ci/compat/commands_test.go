@@ -12,9 +12,9 @@ import (
 
 	"github.com/capsize-raft/capsize/cli"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/programs/agent"
-	"github.com/capsize-raft/capsize/programs/bridge"
-	"github.com/capsize-raft/capsize/programs/raftnode"
+	"github.com/capsize-raft/capsize/internal/programs/agent"
+	"github.com/capsize-raft/capsize/internal/programs/bridge"
+	"github.com/capsize-raft/capsize/internal/programs/raftnode"
 )
 
 // programVariable makes the test binary run one of the programs of cmd, so that the tests need not build them.

@@ -12,16 +12,16 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/conform"
-	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/harness/regress"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/messages"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/histories/messages"
+	"github.com/capsize-raft/capsize/internal/run/conform"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // configurationKeys returns the keys of the files that users write, and the faults that a schedule can name.
@@ -81,7 +81,7 @@ func jsonFields(t *testing.T) []string {
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),
 		fieldsOf[harness.SweepResult](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),
 		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"), fieldsOf[reports.Exploration](t, "explore.json"),
-		taggedFields(t, "raftnode/server"), taggedFields(t, "systems/command"))
+		taggedFields(t, "raftnode/server"), taggedFields(t, "internal/systems/command"))
 	for _, evidence := range []checkers.Evidence{
 		new(checkers.Table), new(checkers.LinearizabilityEvidence), new(checkers.LeadersEvidence),
 		new(checkers.InvariantsEvidence), new(checkers.LivenessEvidence), new(checkers.FaultsEvidence),

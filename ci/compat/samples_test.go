@@ -19,14 +19,14 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/server"
-	"github.com/capsize-raft/capsize/systems/command"
-	"github.com/capsize-raft/capsize/systems/hashicorp"
 )
 
 const samples = "testdata/samples"

@@ -109,7 +109,7 @@ func routes(t *testing.T) (lines []string) {
 			lines = append(lines, "raftnode ?"+name)
 		}
 	})
-	inspect(t, "harness/serve", func(_ string, node ast.Node) {
+	inspect(t, "internal/commands/serve", func(_ string, node ast.Node) {
 		if entry, ok := node.(*ast.KeyValueExpr); ok && routePattern.MatchString(literal(entry.Key)) {
 			lines = append(lines, "checker serve "+literal(entry.Key))
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/systems/rqlite"
+	"github.com/capsize-raft/capsize/internal/systems/rqlite"
 )
 
 const python = "/usr/bin/python3" // the interpreter in the examples

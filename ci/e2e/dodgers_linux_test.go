@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/internal/testimage"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 )
 
 // dodgerFile describes testdata/dodger. Its start script gets the program as $0 and its arguments as $@.

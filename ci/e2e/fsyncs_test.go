@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/harness/mutants"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/commands/mutants"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 )
 
 // The schedule has no crash, so only the record of fsyncs can reveal the mutant.

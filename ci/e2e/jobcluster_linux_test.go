@@ -20,7 +20,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 )
 
 // jobCluster stands in for kubectl and a cluster that runs one Indexed Job. Its pods are local processes, each with a

@@ -297,7 +297,7 @@ func TestKubernetesKnowsEveryFieldOfTheManifests(t *testing.T) {
 	for _, file := range []struct{ name, policy string }{{"restricted", "restricted"}, {"network", "privileged"}, {"privileged", "privileged"}} {
 		t.Run(file.name, func(t *testing.T) {
 			newTenant(t, file.policy).kubectl("create", "--dry-run=server", "--validate=strict", "--warnings-as-errors",
-				"--filename=../../internal/deploy/kubernetes/testdata/job-"+file.name+".json")
+				"--filename=../../internal/clusters/kubernetes/testdata/job-"+file.name+".json")
 		})
 	}
 }

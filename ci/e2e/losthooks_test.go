@@ -10,9 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/systems/etcdraft"
-	"github.com/capsize-raft/capsize/systems/hashicorp"
-	"github.com/capsize-raft/capsize/systems/library"
+	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
+	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 // A libraryChange is a change of a library, with what a search must say about it.

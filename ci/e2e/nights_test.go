@@ -15,12 +15,12 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
-	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
+	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/systems/hashicorp"
 )
 
 // A plantedEdit replaces a text in a file of docs/examples/unchanged.

@@ -7,10 +7,10 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/systems/dragonboat"
-	"github.com/capsize-raft/capsize/systems/etcdraft"
-	"github.com/capsize-raft/capsize/systems/hashicorp"
-	"github.com/capsize-raft/capsize/systems/library"
+	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
+	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
+	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 func TestALibraryWhoseCodeIsRenamedIsValidAndLosesNoCheck(t *testing.T) {

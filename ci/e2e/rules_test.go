@@ -11,8 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/harness/mutants"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/commands/mutants"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -71,7 +71,7 @@ func (m ruleMutant) systemFile(t *testing.T) string {
 	if _, err := loaded[0].Build(t.Context(), root, dir); err != nil {
 		t.Fatal(err)
 	}
-	file := copySystemFile(t, "harness/mutants/raftnode.yaml", dir)
+	file := copySystemFile(t, "internal/commands/mutants/raftnode.yaml", dir)
 	if m.Sessions {
 		addSessions(t, file)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/systems/etcdraft"
+	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
 )
 
 // countFailures runs a test of a working copy of etcd-raft with several seeds, and returns how many of them fail.

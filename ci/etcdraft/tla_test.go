@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
 var tlaSeeds = flag.String("tla-seeds", "12", "number of correct clusters on etcd-raft")

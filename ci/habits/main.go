@@ -14,7 +14,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/capsize-raft/capsize/programs/raftnode"
+	"github.com/capsize-raft/capsize/internal/programs/raftnode"
 )
 
 var (

@@ -17,8 +17,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // docTexts returns the text of each page for people, by its path in the repository.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // The systems themselves are not installed where this test runs.

@@ -16,7 +16,7 @@ import (
 var publicDirs = regexp.MustCompile(
 	`^(capsizetest|harness|nemesis|reports|raftnode/raft|(checkers|docs|histories|simulation|systems|workloads)(/.*)?|` +
 		`internal/run/checks/machines|` + // its callers are compiled into Raft libraries
-		`harness/shrink|programs/self)$`) // these two forward released names to internal packages
+		`internal/search/shrink|internal/programs/self)$`) // these two forward released names to internal packages
 
 // A function or type that no other package uses is not exported. Constants and errors complete those that are used.
 func TestExportedNamesAreUsedElsewhere(t *testing.T) {

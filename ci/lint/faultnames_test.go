@@ -15,7 +15,7 @@ import (
 )
 
 // faultDispatch is the file in which the simulators get from the name of a fault to its implementation.
-const faultDispatch = "simulation/faults/implementations.go"
+const faultDispatch = "internal/simulation/faults/implementations.go"
 
 // Code that compares names overlooks a new fault with the same property, so the property belongs in its description.
 func TestFaultsAreAskedForTheirPropertiesInsteadOfTheirNames(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // readersOfFindings are the packages that get the results of checkers, and must work with any checker.
 var readersOfFindings = []string{
 	"internal/run/verdict", "internal/run/causes", "internal/run/rundir", "internal/run/evidence", "internal/run/story",
-	"internal/run/timeline", "internal/search", "internal/script/checklist", "internal/publish", "harness",
+	"internal/run/timeline", "internal/search", "internal/script/checklist", "internal/reports/publish", "harness",
 }
 
 func TestReadersOfFindingsDoNotInspectEvidence(t *testing.T) {
@@ -78,8 +78,8 @@ func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 			used[function] = true
 			// The packages below checkers compute their own verdicts step by step, before there is any finding.
 			isChecker := within(path.Dir(name), "checkers") && !within(path.Dir(name), "checkers/internal")
-			if harmlessVerdictChanges[function] == "" && name != "checkers/internal/excuses/excuses.go" && !isChecker {
-				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in checkers/internal/excuses/excuses.go", function)
+			if harmlessVerdictChanges[function] == "" && name != "internal/checkers/excuses/excuses.go" && !isChecker {
+				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in internal/checkers/excuses/excuses.go", function)
 			}
 		}
 	}

@@ -32,7 +32,7 @@ type noteRow struct {
 }
 
 // withoutVerdict are the directories whose notes accompany no verdict.
-var withoutVerdict = []string{"ci", "internal/draft", "internal/bisect", "internal/run/probe/probetest", "reports/live"}
+var withoutVerdict = []string{"ci", "internal/commands/draft", "internal/commands/bisect", "internal/run/probe/probetest", "internal/reports/live"}
 
 // A CI job reads only the exit status, so a note must not be the only sign that something was left unchecked.
 func TestEveryNoteHasARowThatSaysWhyTheStatusMayBeZero(t *testing.T) {

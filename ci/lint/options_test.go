@@ -15,10 +15,10 @@ import (
 // notSet are the options that no program sets, by directory, type and field.
 var notSet = map[string]bool{
 	// Small values let tests reach limits quickly.
-	"raftnode/disk.Options.SegmentBytes":        true,
-	"raftnode/disk.Options.AllocateBytes":       true,
-	"systems/raftnode.Options.Tick":             true,
-	"checkers/invariants.Options.LivenessBound": true,
+	"raftnode/disk.Options.SegmentBytes":                 true,
+	"raftnode/disk.Options.AllocateBytes":                true,
+	"internal/systems/raftnode.Options.Tick":             true,
+	"internal/checkers/invariants.Options.LivenessBound": true,
 	// The command line and package regress set these through the alias hunt.Exploration.
 	"internal/search.Options.Plan":        true,
 	"internal/search.Options.Budget":      true,
@@ -35,7 +35,7 @@ var notSet = map[string]bool{
 	// Released. The checker itself sets Maintenance, which can have several actions.
 	"nemesis.Config.Maintain": true,
 	// The simulations of the reference node have one clock for all nodes.
-	"checkers/invariants.Options.OneClock": true,
+	"internal/checkers/invariants.Options.OneClock": true,
 	// Tests compare the core with etcd-raft, which has these options.
 	"raftnode/raft.Config.Applied":                     true,
 	"raftnode/raft.Config.DisableProposalForwarding":   true,

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/nightly"
+	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -46,7 +46,7 @@
   phrases: [the polls, showed at least %d elections, showed the highest term of the connected nodes rise from %d to %d,
     "ended without a leader, and with different terms", ended without a node that claimed to lead, ended with,
     as the leader, "possible: concluded from polls of the nodes' status"]
-- check: checkers/internal/consensus.judge
+- check: internal/checkers/consensus.judge
   shows: Two nodes have claimed the same term in a trace, a log line or a status that reads role and term at once.
   phrases: [Two leaders in term %d, proven by the nodes' own reports, "%s were leaders of the same term %d", has led,
     by now]
@@ -179,7 +179,7 @@
   shows: The older value has a later revision than the value that had replaced it.
   phrases: [the revisions show that the older value was written again, proven by the answers,
     a request was executed twice]
-- check: checkers/internal/check.SituationOf
+- check: internal/checkers/check.SituationOf
   shows: The fault had taken effect, and was not healed or was healed by then.
   phrases: [active faults, healed before]
 - check: internal/run/causes.wrongResult
@@ -189,10 +189,10 @@
     "possible: no fault was active during the proof, and none had ended a process"]
 
 # Findings about nodes
-- check: checkers/invariants.lostVote
+- check: internal/checkers/invariants.lostVote
   shows: The trace has the vote as stored when the process ended, and the next start lacks it.
   phrases: ["%s voted for %s in term %d, but lost the vote in a restart: its vote is %q"]
-- check: checkers/internal/check.Reported
+- check: internal/checkers/check.Reported
   shows: A checker has this finding, and no excuse covers it.
   phrases: ["Raft's invariant %s, %s, is violated: %s", "likely: a correct node logs no such line",
     proven by the script's observations, its log has, had exited by, "likely: the first exit that no fault explains",
@@ -213,7 +213,7 @@
   phrases: ["likely: nearly all failed tests have such an event before they fail, but at most half of the others"]
 
 # Stalls
-- check: checkers/internal/service.recoveryOf
+- check: internal/checkers/service.recoveryOf
   shows: No operation that was sent to the node succeeded in time, although some were pending for that long. The node
     may have redirected them.
   phrases: [No recovery, No new operation succeeds at %s from %s to %s, The final reads at, do not succeed,
@@ -226,7 +226,7 @@
     "%s answered the final reads only with errors for %s", "(the last error that %s returned: %.120q)",
     recovery of some nodes is unknown, every node answered within %s of %s, has not served its final reads,
     has served no new operation since]
-- check: checkers/internal/service.fail
+- check: internal/checkers/service.fail
   shows: The faults left a quorum alone, each of its nodes was asked, and nothing succeeded within the limit.
   phrases: [No %s succeeds at %s from %s to %s, No service from a quorum, has served no]
 - check: internal/run/causes.lastSuccesses
@@ -323,16 +323,16 @@
 - check: internal/run/disturb.ChangeVote
   shows: The change was neither completed nor refused in time.
   phrases: [a membership change of NODE does not end]
-- check: simulation/reference.demandAnswer
+- check: internal/simulation/reference.demandAnswer
   shows: The simulation has connected a quorum, whose requests failed.
   phrases: [a quorum that can elect a leader does not serve]
-- check: simulation/reference.send
+- check: internal/simulation/reference.send
   shows: The answer lacks a write that was acknowledged before its request.
   phrases: [an answer of NODE is stale]
-- check: simulation/reference.beforeOperation
+- check: internal/simulation/reference.beforeOperation
   shows: A start from the disk as a crash would leave it has failed.
   phrases: [the node NODE would not recover from a crash]
-- check: simulation/reference.demandMembers
+- check: internal/simulation/reference.demandMembers
   shows: The change of the members failed until the time was over.
   phrases: [the members could not be changed to make NODE a voter again]
 

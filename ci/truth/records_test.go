@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/reports"
 )
 

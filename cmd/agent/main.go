@@ -1,10 +1,10 @@
-// The agent is the part of the nemesis that runs on a node: see package programs/agent.
+// The agent is the part of the nemesis that runs on a node: see package internal/programs/agent.
 package main
 
 import (
 	"os"
 
-	"github.com/capsize-raft/capsize/programs/agent"
+	"github.com/capsize-raft/capsize/internal/programs/agent"
 )
 
 func main() { os.Exit(agent.Main(os.Args[1:])) }

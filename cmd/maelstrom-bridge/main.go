@@ -1,11 +1,11 @@
 // Command maelstrom-bridge runs a node that speaks Maelstrom's protocol: see package
-// programs/bridge.
+// internal/programs/bridge.
 package main
 
 import (
 	"os"
 
-	"github.com/capsize-raft/capsize/programs/bridge"
+	"github.com/capsize-raft/capsize/internal/programs/bridge"
 )
 
 func main() { os.Exit(bridge.Main(os.Args[1:])) }

@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"github.com/capsize-raft/capsize/programs/raftnode"
+	"github.com/capsize-raft/capsize/internal/programs/raftnode"
 )
 
 func main() { os.Exit(raftnode.Main(os.Args[1:])) }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/raftnode"
 	"github.com/capsize-raft/capsize/workloads/locks"
 )
 

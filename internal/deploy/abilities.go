@@ -6,10 +6,10 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/phases"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/clusters/local"
+	"github.com/capsize-raft/capsize/internal/clusters/local"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )

@@ -5,8 +5,8 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // deposit is the [customfault.Deposit] of real hosts. It outlasts ctx, because a fault that was healed at the last

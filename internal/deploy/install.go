@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/clusters/docker"
-	"github.com/capsize-raft/capsize/clusters/local"
-	"github.com/capsize-raft/capsize/clusters/ssh"
+	"github.com/capsize-raft/capsize/internal/clusters/docker"
+	"github.com/capsize-raft/capsize/internal/clusters/local"
+	"github.com/capsize-raft/capsize/internal/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/programs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/programs"
 	"github.com/capsize-raft/capsize/systems"
 )
 

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/capsize-raft/capsize/clusters/docker"
-	"github.com/capsize-raft/capsize/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/base/announce"
+	"github.com/capsize-raft/capsize/internal/clusters/docker"
+	"github.com/capsize-raft/capsize/internal/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )

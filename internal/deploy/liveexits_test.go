@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
 func TestAnExitIsCalledUnexpectedOnlyIfNoFaultCausedIt(t *testing.T) {

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/tracefile"
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
 // nodeCheck checks exits, reported terms and traces of the nodes during the run. It applies the checkers of finished

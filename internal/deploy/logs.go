@@ -12,9 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/run/launch"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/nemesis/control"
 )
 
 const (

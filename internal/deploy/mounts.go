@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/internal/base/userns"
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
 // allowMounts replaces the agents of a local cluster by ones in a user namespace, if the schedule has faults of the

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/clusters/docker"
-	"github.com/capsize-raft/capsize/internal/deploy/kubernetes"
-	"github.com/capsize-raft/capsize/internal/deploy/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/clusters/docker"
+	"github.com/capsize-raft/capsize/internal/clusters/kubernetes"
+	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 )
 
 // KubePrivileges are the values of Plan.KubePrivileges, in the order of [kubernetes.Privileges].

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/nemesis/agent"
 )
 
 // sharesClock reports whether the times in the nodes' traces give the order of their events. The reference node reads

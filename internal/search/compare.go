@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -18,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/reports/excerpt"
 )
 
 // This file explains a failure by what its tests have in common, and the passed tests lack. A variant is a test that

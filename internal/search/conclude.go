@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/publish"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/shrink"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/search/shrink"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
 	"github.com/capsize-raft/capsize/internal/search/subject"

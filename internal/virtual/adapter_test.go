@@ -7,10 +7,10 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
+	"github.com/capsize-raft/capsize/internal/systems/etcd"
+	"github.com/capsize-raft/capsize/internal/systems/nats"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/dragonboat"
-	"github.com/capsize-raft/capsize/systems/etcd"
-	"github.com/capsize-raft/capsize/systems/nats"
 )
 
 func unexported(systems.Setup) (systems.System, systems.Groups, error) {

@@ -17,21 +17,21 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // built has the programs that this process has built, by what they were built from. A search tests one version of the

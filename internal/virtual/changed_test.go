@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
 )
 
 // addedFile is added to a program. The comments have the states of the lines that do not run completely.

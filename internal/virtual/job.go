@@ -14,9 +14,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // Cluster is the kind of cluster in the plan of a simulated program.

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"

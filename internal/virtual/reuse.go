@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 )
 
 // reuse decides whether a simulator may perform several jobs, which saves the start of a process for each.

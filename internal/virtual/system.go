@@ -11,8 +11,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/run/launch"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // System is a system as it runs in virtual time. The checker and the simulator each make their own, so that they agree

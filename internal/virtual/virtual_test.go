@@ -15,9 +15,9 @@ import (
 
 	"github.com/capsize-raft/capsize/capsizetest"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/harness/hunt"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"

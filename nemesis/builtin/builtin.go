@@ -2,4 +2,4 @@
 // alone, by programs that plan or simulate faults without injecting them. Package nemesis has the same effect.
 package builtin
 
-import _ "github.com/capsize-raft/capsize/nemesis/internal/catalog" // registers them
+import _ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers them

@@ -26,8 +26,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/mistakes"
 )
 
 // Schedule is the list of faults of a run, ordered by time. It is saved with the run as schedule.yaml.

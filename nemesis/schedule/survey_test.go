@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	. "github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

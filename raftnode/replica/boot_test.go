@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/trace"
 )

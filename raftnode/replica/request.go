@@ -48,7 +48,7 @@ const (
 	Unknown                // it may have taken effect, or may later
 )
 
-// Errors in a Reply. The HTTP client of package systems/raftnode compares the texts of ErrMismatch
+// Errors in a Reply. The HTTP client of package internal/systems/raftnode compares the texts of ErrMismatch
 // and ErrHeld.
 var (
 	ErrNoLeader    = errors.New("no leader is known: try again, or another node")

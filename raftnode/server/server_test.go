@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
 )
 

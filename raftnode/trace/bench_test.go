@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
 
 // busy returns the trace of a leader of five nodes under full load, in the batches in which the

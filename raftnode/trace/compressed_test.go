@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
 
 // disk is the content of the two files of a compressed trace.

@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/proctest"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 

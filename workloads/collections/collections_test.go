@@ -13,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 	"github.com/capsize-raft/capsize/workloads"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 )
 
 // memory is a store that answers at once. bug, if there is one, may change the list of a key

@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 )
 
 // node returns each number, or the wrong one for a number.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 )
 
 // total is a node's counter. It loses one of the additions, and does not answer some.

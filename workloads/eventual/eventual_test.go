@@ -10,8 +10,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 	"github.com/capsize-raft/capsize/workloads"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 )
 
 // replica returns elements only after a number of reads, and never returns the lost one.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 )
 
 // counter counts, or stands still at a number.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/capsize-raft/capsize/checkers/kafka"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/kafka"
 	"github.com/capsize-raft/capsize/workloads"
 )
 

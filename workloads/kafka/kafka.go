@@ -1,5 +1,5 @@
 // Package kafka has Maelstrom's workload kafka: clients send messages to append-only logs, poll them in order, and
-// commit how far they have come. Package checkers/kafka defines the operations and what must hold.
+// commit how far they have come. Package internal/checkers/kafka defines the operations and what must hold.
 package kafka
 
 import (
@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/kafka"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/kafka"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )

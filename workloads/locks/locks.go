@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checks/fencing"
+	"github.com/capsize-raft/capsize/internal/checkers/fencing"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 	"github.com/capsize-raft/capsize/workloads/rolling"

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 )
 
 // service is a lock service and a store.

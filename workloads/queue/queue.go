@@ -13,9 +13,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/checkers/elements"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/elements"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )

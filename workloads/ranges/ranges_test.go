@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 	"github.com/capsize-raft/capsize/workloads"
-	"github.com/capsize-raft/capsize/workloads/internal/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checks/watches"
+	"github.com/capsize-raft/capsize/internal/checkers/watches"
 )
 
 // watchChecker checks the results of watches as package watches describes, that no watch of a healthy cluster stays

@@ -5,8 +5,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
-	"github.com/capsize-raft/capsize/checkers/linearizability/models"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // TransactionCheckers returns the checkers for an imported history of transactions on registers, which may write a

@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/jepsen"
+	"github.com/capsize-raft/capsize/internal/histories/jepsen"
 )
 
 // peerVariable names a history that this program checks with Porcupine, as a process whose use can be measured.

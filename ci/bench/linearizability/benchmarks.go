@@ -194,18 +194,18 @@ func anyModel(ctx context.Context, b *bench) error {
 func invariants(ctx context.Context, b *bench) error {
 	const target = million
 	test := exec.CommandContext(ctx, "go", "test", "-run", "^$", "-bench", "^Benchmark(Add|Decode)$", "-cpu",
-		"1", "./checkers/invariants")
+		"1", "./internal/checkers/invariants")
 	output, err := test.CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%w (run this in the repository): %s", err, output)
 	}
 	found := regexp.MustCompile(`([\d.]+) events/s`).FindSubmatch(output)
 	if found == nil {
-		return fmt.Errorf("the benchmark of checkers/invariants prints no events/s: %s", output)
+		return fmt.Errorf("the benchmark of internal/checkers/invariants prints no events/s: %s", output)
 	}
 	rate, err := strconv.ParseFloat(string(found[1]), 64)
 	if err != nil {
-		return fmt.Errorf("the benchmark of checkers/invariants: %w", err)
+		return fmt.Errorf("the benchmark of internal/checkers/invariants: %w", err)
 	}
 	b.add(row{
 		what: "trace invariants", ours: fmt.Sprintf("%.1f M events/s", rate/million), porcupine: nothing, ratio: nothing,

@@ -13,10 +13,10 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/jepsen"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
+	"github.com/capsize-raft/capsize/internal/histories/jepsen"
 )
 
 // compare has the times for one history, each the best of several attempts.

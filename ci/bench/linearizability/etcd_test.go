@@ -5,9 +5,9 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // The histories that Jepsen recorded of etcd, which are also Porcupine's own test data. Each applicable

@@ -5,7 +5,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
 )
 
 // model returns a register for Porcupine. Inputs are registers.Op, including the result.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
-	"github.com/capsize-raft/capsize/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // tasks are the tasks of child processes.

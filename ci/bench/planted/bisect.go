@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/bisect"
+	"github.com/capsize-raft/capsize/internal/commands/bisect"
 )
 
 const bisectionFormat = "%-36s %8v  %-15s %7s  %s\n"

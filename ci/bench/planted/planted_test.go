@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/bisect"
+	"github.com/capsize-raft/capsize/internal/commands/bisect"
 )
 
 func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {

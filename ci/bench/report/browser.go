@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/cdproto/tracing"
 	"github.com/chromedp/chromedp"
 
-	"github.com/capsize-raft/capsize/ci/browser"
+	"github.com/capsize-raft/capsize/internal/base/browser"
 )
 
 // browserResult has the measurements of the browser's own tracing.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/capsize-raft/capsize/clusters/docker"
+	"github.com/capsize-raft/capsize/internal/clusters/docker"
 )
 
 func main() {

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/git"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 )
 
 // DirPrefix is the prefix of build directories.

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 )
 
 // PinnedPrefix begins the names of the temporary directories of [PinFiles].

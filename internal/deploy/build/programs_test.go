@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/programs"
+	"github.com/capsize-raft/capsize/internal/programs"
 )
 
 // foreignHost keeps the names of what it is sent.

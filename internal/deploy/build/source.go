@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize"
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 )
 
 // nestedModules is a copy of the modules below systems/, because neither go install nor go:embed reaches into a

@@ -10,9 +10,9 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/clusters/remains"
-	"github.com/capsize-raft/capsize/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )

@@ -22,8 +22,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/nemesis/agent"
-	"github.com/capsize-raft/capsize/programs"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/programs"
 )
 
 // Agent starts its process for the first session. Its methods may be called concurrently.

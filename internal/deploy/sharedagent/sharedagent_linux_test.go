@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/proctest"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
-	"github.com/capsize-raft/capsize/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/base/proctest"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
 // node is a session of a shared agent, with a process that sleeps.

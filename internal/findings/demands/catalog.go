@@ -359,7 +359,7 @@ var catalog = []Demand{
 		Unmet:   "the node NODE serves no read in an idle cluster",
 		Excuses: NeedsEveryNode,
 	},
-	// simulation/reference
+	// internal/simulation/reference
 	{
 		Key:     "quorum-served",
 		Checker: Progress,
@@ -368,21 +368,21 @@ var catalog = []Demand{
 		Unmet:   "a quorum that can elect a leader does not serve",
 		Excuses: NeedsEveryNode,
 	},
-	// simulation/reference
+	// internal/simulation/reference
 	{
 		Key:     "answer-current",
 		Checker: Progress,
 		Class:   Safety,
 		Unmet:   "an answer of NODE is stale",
 	},
-	// simulation/reference
+	// internal/simulation/reference
 	{
 		Key:     "crash-survived",
 		Checker: Progress,
 		Class:   Safety,
 		Unmet:   "the node NODE would not recover from a crash",
 	},
-	// simulation/reference
+	// internal/simulation/reference
 	{
 		Key:     "members-restored",
 		Checker: Membership,

@@ -14,8 +14,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/jepsen"
-	"github.com/capsize-raft/capsize/histories/porcupinejson"
+	"github.com/capsize-raft/capsize/internal/histories/jepsen"
+	"github.com/capsize-raft/capsize/internal/histories/porcupinejson"
 )
 
 // Orders writes a linearization of each key as a line of JSON to a new file.

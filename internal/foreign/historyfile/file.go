@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/files"
-	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/base/memory"
+	"github.com/capsize-raft/capsize/internal/histories/files"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
 
 // The checkers of a workload take a successful change for an acknowledgement. This file judges what else it returned,

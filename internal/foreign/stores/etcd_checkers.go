@@ -11,8 +11,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
-	"github.com/capsize-raft/capsize/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
 // EtcdCheckers returns the checkers for a history of requests to etcd.

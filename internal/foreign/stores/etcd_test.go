@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories/porcupinejson"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/histories/porcupinejson"
 )
 
 func judge(t *testing.T, text string) checkers.Result {

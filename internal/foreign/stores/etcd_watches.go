@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checks/watches"
+	"github.com/capsize-raft/capsize/internal/checkers/watches"
 )
 
 // etcdWatch is the function and the key of one response to a watch. Its request is a micro-operation "key" or "prefix"

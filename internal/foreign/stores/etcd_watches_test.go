@@ -12,8 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/files"
-	"github.com/capsize-raft/capsize/histories/porcupinejson"
+	"github.com/capsize-raft/capsize/internal/histories/files"
+	"github.com/capsize-raft/capsize/internal/histories/porcupinejson"
 )
 
 // watchedRequests put k1 at revision 2, k2 with a lease and x at 3, and k1 without an answer at 4. The lease ends at 5.

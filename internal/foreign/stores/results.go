@@ -4,7 +4,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/reading"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
 
 // WithStates extends the model of an object by changes that return its [reading.Old] or its [reading.New] value. Each

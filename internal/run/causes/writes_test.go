@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
 // missed returns a run in which n1 acknowledges a write of 7 at 5 s, which a read on n2 misses at 10 s.

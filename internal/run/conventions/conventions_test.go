@@ -17,7 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 const (

@@ -16,12 +16,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
 // Launcher starts the processes of nodes.

@@ -26,7 +26,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/systems/command"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 const (

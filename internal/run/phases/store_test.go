@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/adapters/refclient"
+	"github.com/capsize-raft/capsize/internal/systems/refclient"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checks/exclusion"
+	"github.com/capsize-raft/capsize/internal/checkers/exclusion"
 )
 
 // Holders checks that no lock of a run has two holders, unless the first one can have lost it. It judges the workloads

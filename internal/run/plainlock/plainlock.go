@@ -15,7 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checks/fencing"
+	"github.com/capsize-raft/capsize/internal/checkers/fencing"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"

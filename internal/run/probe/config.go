@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nemesis/maintenance"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -15,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/nemesis/maintenance"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )

@@ -16,8 +16,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
 
 // The inventory says how many lines the files of a run had when the run was first judged. A file that has lost lines

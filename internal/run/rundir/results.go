@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories/reading"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
 
 // Status is the result of a run or a command, with its exit status as the value.

@@ -11,11 +11,11 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/checkers/tracefile"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/histories/messages"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/histories/messages"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )

@@ -18,7 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Faults is a nemesis without goroutines, which acts only when it is called. Package simulation/faults implements it.
+// Faults is a nemesis without goroutines, which acts only when it is called. Package internal/simulation/faults implements it.
 // All times are on the clock of the history.
 type Faults interface {
 	// Next returns when Run must be called next.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )

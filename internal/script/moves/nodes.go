@@ -159,7 +159,7 @@ func (s *Nodes) AwaitRecordedTerm(node string) (term uint64) {
 // AwaitDurableTerm waits until the node has been in its current term for so long that the checkers expect the term to
 // survive a crash.
 func (s *Nodes) AwaitDurableTerm(node string) {
-	// timeToStore must exceed termStored in checkers/internal/traces, which is one second. The checkers excuse the loss
+	// timeToStore must exceed termStored in internal/checkers/traces, which is one second. The checkers excuse the loss
 	// of a term that a node has reported for less than that.
 	const timeToStore = 1200 * time.Millisecond
 	if s.hasTerms && s.AwaitRecordedTerm(node) > 0 {

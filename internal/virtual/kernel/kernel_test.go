@@ -19,7 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
-	"github.com/capsize-raft/capsize/simulation/network"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 )
 
 // testProcess is a process without a program, whose system calls a test makes.

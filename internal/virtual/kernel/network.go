@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/simulation/network"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 )
 
 // Network gives IP addresses to the hosts of a simulated network.

@@ -16,8 +16,8 @@ import (
 	"unsafe"
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
-	"github.com/capsize-raft/capsize/simulation/network"
 )
 
 // Command describes a process. Its functions are called outside the process, and may let time pass.

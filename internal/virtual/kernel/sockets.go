@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/simulation/network"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
 )
 
 // socket is a TCP, UDP or Unix socket. streams.go and datagrams.go have what differs between the kinds.

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 

@@ -3,7 +3,7 @@ package libraries
 import (
 	"regexp"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 

@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
 )
 

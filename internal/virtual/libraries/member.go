@@ -3,8 +3,8 @@ package libraries
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 

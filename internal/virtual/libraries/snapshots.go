@@ -1,7 +1,7 @@
 package libraries
 
 import (
-	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 

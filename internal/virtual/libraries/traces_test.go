@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
 // startCluster runs the phase of the start, with a nemesis if the schedule has steps for it.

@@ -12,8 +12,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/capsize-raft/capsize/internal/adapters/helper"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/systems/helper"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 )
 

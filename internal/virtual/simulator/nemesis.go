@@ -16,9 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/phases"
+	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
-	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
 func (t *test) forFaults() faults.Cluster {

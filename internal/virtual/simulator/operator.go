@@ -14,13 +14,13 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
-	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
 )
 
 // requestLimit is how long a procedure may take besides the time for a restarted node to serve, as in real runs.

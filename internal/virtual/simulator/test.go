@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
@@ -29,15 +30,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
+	"github.com/capsize-raft/capsize/internal/simulation/faults"
+	"github.com/capsize-raft/capsize/internal/simulation/network"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
-	"github.com/capsize-raft/capsize/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/simulation/faults"
-	"github.com/capsize-raft/capsize/simulation/network"
-	"github.com/capsize-raft/capsize/systems/command"
 )
 
 // test is a job that runs.

@@ -12,9 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/observer"
-	"github.com/capsize-raft/capsize/nemesis/membership"
 )
 
 // listComparison compares the members that different nodes list, whoever has asked them. It is safe for concurrent use.

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/adapters/listed"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/systems/listed"
 )
 
 // Check stands between the nemesis and the system's [systems.Membership], so that it knows which members were

@@ -1,0 +1,433 @@
+// Package excuses has the table that decides whether a finding counts against the system.
+//
+// [ApplyExcuses] gives each finding the first row that covers it. A row declares its ground and no verdict, so a guess
+// cannot make a run valid. docs/verdicts.md prints the table.
+//
+// To add an excuse, write a method of [Excuser] with its counter-example above it, list it in the table, and add a case
+// in which it applies and one in which it does not to cases_test.go.
+package excuses
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/checkers/windows"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+)
+
+// row is a row of the table of excuses.
+type row struct {
+	// excuse has the name of the row and its ground, from which the verdict follows.
+	excuse  grounds.Excuse
+	classes []check.Class
+	// reason returns why the row covers a finding of one of its classes, or "" if it does not. The comment of each such
+	// function describes a bug that looks like the excused behaviour, and says why the row does not let it pass.
+	reason func(*Excuser, *check.Finding) string
+	// allowsExit is set if the reason names a fault, and continues the words "a process may exit".
+	allowsExit bool
+
+	// isDoubt is set if the reason comes from a [doubts.Doubt], whose author has worded the advice for its case.
+	isDoubt bool
+	// what describes the findings that the row covers, for the table in docs/verdicts.md.
+	what string
+}
+
+// verdict returns what a finding counts as if the row covers it.
+func (r row) verdict() check.Verdict {
+	if r.excuse.Ground().Suffices() {
+		return check.Valid
+	}
+	return check.Unknown
+}
+
+var (
+	onlySafety   = []check.Class{check.ClassSafety}
+	onlyCrash    = []check.Class{check.ClassCrash}
+	onlyLiveness = []check.Class{check.ClassLiveness}
+	notSafety    = []check.Class{check.ClassLiveness, check.ClassCrash}
+	everyClass   = []check.Class{check.ClassSafety, check.ClassLiveness, check.ClassCrash}
+)
+
+// table is the table of excuses. The first row that covers a finding applies, and a finding that no row covers
+// counts against the system.
+var table = []row{
+	{
+		excuse:  grounds.ByGuess("keyless-group", "let the clients use a key of every group"),
+		classes: onlyLiveness, reason: (*Excuser).keylessGroup,
+		what: "A Raft group has no leader after healing, but it got no request, because none of its keys is known.",
+	},
+	{
+		excuse:  grounds.ByGuess("unasked-node", "run the test again"),
+		classes: onlySafety, reason: (*Excuser).unaskedNode,
+		what: "No node lists the members that a change has requested, but the harness has lost a host and could not ask it.",
+	},
+	{
+		excuse:  grounds.ByStatement("log-ignore"),
+		classes: []check.Class{check.ClassSafety, check.ClassCrash}, reason: (*Excuser).ignoredLine,
+		what: "`--log-ignore` matches the forbidden line of a log. An exit still counts.",
+	},
+	{
+		excuse:  grounds.ByFact("injected-error"),
+		classes: onlyCrash, reason: (*Excuser).injectedError, allowsExit: true,
+		what: "A process [stops at the error](#a-node-that-stops-under-a-fault) that an active fault injects. If it " +
+			"names the error, it may stop up to 2 s after healing.",
+	},
+	{
+		excuse:  grounds.ByFact("watchdog"),
+		classes: onlyCrash, reason: (*Excuser).watchdog, allowsExit: true,
+		what: "The [watchdog](#a-node-that-stops-under-a-fault) of a process ends it while a fault stalls its disk.",
+	},
+	{
+		excuse:  grounds.ByFact("removal"),
+		classes: onlyCrash, reason: (*Excuser).removal, allowsExit: true,
+		what: "A removed node exits with status 0 before the fault is healed, or after it was given up.",
+	},
+	{
+		excuse:  grounds.ByStatement("join-error"),
+		classes: onlyCrash, reason: (*Excuser).joinError, allowsExit: true,
+		what: "A removed node exits with an error of `members.exits` (in Go, `JoinErrors`) before it answers again.",
+	},
+	{
+		excuse:  grounds.ByFact("lost-connection"),
+		classes: onlyCrash, reason: (*Excuser).lostConnection,
+		what: "A thread dies with an error that only a connection has, after a fault has begun or a client has given up " +
+			"a request. An exit still counts.",
+	},
+	{
+		excuse:  grounds.ByFact("ended-lease"),
+		classes: onlySafety, reason: (*Excuser).endedLease,
+		what: "A lock with a stated lease gets a second holder while a fault changes a clock.",
+	},
+	{
+		excuse:  grounds.ByFact("exact-trace"),
+		classes: onlySafety, reason: (*Excuser).exactTrace,
+		what: "Statuses suggest a violation of an invariant that the complete traces of all nodes satisfy.",
+	},
+	{
+		excuse:  grounds.ByGuess("lost-host", "run the test again"),
+		classes: notSafety, reason: (*Excuser).lostHost,
+		what: "The harness has lost a host, its agent or its disk layer. That explains a later crash on that host, or a " +
+			"timeout on any node.",
+	},
+	{
+		excuse:  grounds.ByStatement("known"),
+		classes: everyClass, reason: (*Excuser).known,
+		what: "An entry of [`known`](system-file.md#known-findings) matches the finding. A shipped entry, or one of " +
+			"the kind `any`, covers nothing from before its cause, its fault or its log line.",
+	},
+	{
+		excuse:  grounds.ByFact("known-end"),
+		classes: onlyLiveness, reason: (*Excuser).knownEnd,
+		what: "A node times out after [the cause of a known bug](real-bugs.md#search-past-these-bugs) has ended the test.",
+	},
+	{
+		excuse:  grounds.ByGuess("possible-disconnection", "list the line under `known`, or allow it with `--log-ignore`"),
+		classes: onlyCrash, reason: (*Excuser).possibleDisconnection,
+		what: "A thread dies with other words of a lost connection, such as a timeout, or nothing has broken a connection.",
+	},
+	{
+		excuse:  grounds.ByGuess("possible-lease-end", "state `client.lock.lease` in the system file"),
+		classes: onlySafety, reason: (*Excuser).possibleLeaseEnd,
+		what: "A lock gets a second holder after a fault, and the system file does not state its lease.",
+	},
+	{
+		excuse:  grounds.ByGuess("wrong-setup", "correct `start`, `env` or `files` in the system file"),
+		classes: onlyCrash, reason: (*Excuser).wrongSetup,
+		what: "Before the first operation, a node logs that it rejects its arguments or its environment, or all nodes " +
+			"exit in the same way.",
+	},
+	{
+		excuse:  grounds.ByGuess("not-ready", "correct `start` or `ready` in the system file"),
+		classes: onlyCrash, reason: (*Excuser).notReady,
+		what: "A process exits before the first operation. A crash in its log still counts.",
+	},
+	{
+		excuse:  grounds.ByGuess("machine", "run the test again with more free memory and disk space"),
+		classes: onlyCrash, reason: (*Excuser).machine,
+		what: "A process gets SIGKILL, or exits for lack of memory or disk space.",
+	},
+	{
+		excuse: grounds.ByGuess("unclear-stop",
+			"add the error to the message of a deliberate stop, or list the message under `known`"),
+		classes: onlyCrash, reason: (*Excuser).unclearStop,
+		what: "A process stops during a fault, and the run does not show whether the injected error was the reason.",
+	},
+	{
+		excuse:  grounds.ByGuess("unclear-stall", "list the message of the watchdog under `known`"),
+		classes: onlyCrash, reason: (*Excuser).unclearStall,
+		what: "A watchdog ends a process whose disk is only slow, or was healed up to 2 s before.",
+	},
+	{
+		excuse: grounds.ByGuess("known-outage",
+			"fix the bug that `known` lists, or leave out the fault that provokes it"),
+		classes: onlyLiveness, reason: (*Excuser).knownOutage,
+		what: "A node times out because it exits with a known finding at every start. If no quorum is left, the others " +
+			"may time out too.",
+	},
+	{
+		excuse:  grounds.ByGuess("stopped-node", "settle the exit of that node first"),
+		classes: onlyLiveness, reason: (*Excuser).stoppedNode,
+		what: "A node stays down after an exit that the machine, a slow disk or damaged data may have caused, so it " +
+			"and the nodes that need it time out.",
+	},
+	{
+		excuse:  grounds.ByGuess("unhealed-fault", "raise `--ready-limit`, or leave out that fault"),
+		classes: onlyLiveness, reason: (*Excuser).unhealedFault,
+		what: "A node times out after a fault that [could not be healed](#a-system-that-does-not-recover), unless only " +
+			"a minority still has that fault.",
+	},
+	{
+		excuse:  grounds.ByGuess("bypassed-cut", "give the nodes the `.Dial` addresses of their peers in `start`"),
+		classes: onlyLiveness, reason: (*Excuser).bypassedCut,
+		what: "A node times out during a partition that had no effect, because the nodes do not use their `.Dial` " +
+			"addresses.",
+	},
+	{
+		excuse:  grounds.ByGuess("overload", "run the test again on an idle machine"),
+		classes: onlyLiveness, reason: (*Excuser).overload,
+		what: "A node times out while the machine is overloaded.",
+	},
+	{
+		excuse:  grounds.ByGuess("detected-damage", "run the test without the fault that flips bits"),
+		classes: notSafety, reason: (*Excuser).detectedDamage,
+		what: "A system with checksums rejects flipped bits. That explains a later crash of the node that reads them, " +
+			"or a timeout on any node; for packets, until 2 s after healing.",
+	},
+	{
+		excuse:  grounds.ByGuess("damage", "run the test without that fault"),
+		classes: everyClass, reason: (*Excuser).damage,
+		what: "An earlier fault [breaks an assumption of Raft](#faults-that-explain-a-violation), and its damage can " +
+			"have reached the node. `empty-node` [limits this](lifecycle.md#an-empty-node).",
+	},
+	doubtRow(doubts.MissingBeginning, everyClass,
+		"check the whole history",
+		"A history file [lacks its beginning](histories.md#a-missing-beginning), and an operation of that part may "+
+			"explain the violation."),
+	doubtRow(doubts.InitialZero, everyClass,
+		"set `--initial`",
+		"A history file is valid if its registers [begin with 0](histories.md#the-initial-value), and `--initial` is "+
+			"not set."),
+	doubtRow(doubts.UnstatedLease, everyClass,
+		"set `--lease`",
+		"Two clients hold a lock in a history file that [mentions a lease](histories.md#locks), and `--lease` is not set."),
+	doubtRow(doubts.UncertainMeaning, everyClass,
+		"state in the history what each result means",
+		"The violation rests on [a part of a result](histories.md#results) whose meaning a history file does not state, "+
+			"or on a read that may not be final."),
+	doubtRow(doubts.DisturbedWitness, onlySafety,
+		"settle the exit or the loss of that node first",
+		"A node exited, or lost its host or its data, before its "+
+			"[statuses](checkers.md#statuses) had confirmed a suspicion."),
+	doubtRow(doubts.UncheckedIndexes, onlySafety,
+		"check `status.last` and `status.commit` with `checker conform`",
+		"Statuses have confirmed a suspicion, but the run could not test "+
+			"what their indexes mean."),
+	doubtRow(doubts.UnknownVoters, []check.Class{check.ClassSafety, check.ClassLiveness},
+		"add `members.list` to the system file",
+		"The finding depends on who votes, and the "+
+			"system [may have changed its members](administration.md#a-system-that-manages-its-members) by itself."),
+	doubtRow(doubts.UnknownQuorum, onlyLiveness,
+		"add `members.list` to the system file",
+		"Some nodes do not serve, but they may be no quorum, because the "+
+			"members have changed without a request."),
+	doubtRow(doubts.UnrepeatedChange, onlySafety,
+		"name a field that may change in `local-fields`",
+		"An [answer of an application](application.md#how-the-answers-are-"+
+			"compared) changed in a failover, but not when that was repeated."),
+	doubtRow(doubts.PossibleExpiry, onlySafety,
+		"run the test without the clock fault",
+		"The [value of a change](application.md#lost-changes) that may expire is missing after a clock fault."),
+	doubtRow(doubts.FullApplication, onlyLiveness,
+		"give that answer a rule with `means: refused`",
+		"A quorum has stored no new value, but neither does the healed "+
+			"application, which serves other changes."),
+	doubtRow(doubts.UnprovenObservation, onlySafety,
+		"state `flexible-quorums` or `manages-members`, or run the rule again",
+		"A script saw [what its rule forbids](rules.md#results), but a "+
+			"late status, an incomplete cut or another kind of quorum may explain that."),
+	doubtRow(doubts.Mistake, []check.Class{check.ClassSafety, check.ClassLiveness},
+		"correct the line that `mistake` in verdict.json names",
+		"The run has shown [a wrong setup](#a-wrong-setup), "+
+			"and the finding depends on the part that is wrong."),
+	doubtRow(doubts.MistakenStart, onlyCrash,
+		"correct the line that `mistake` in verdict.json names",
+		"A node crashes after it was restarted or its membership was changed, "+
+			"and a wrong setup can have spoilt the commands for that."),
+}
+
+// doubtRow returns the row for the doubts of a run that name it.
+//
+// A doubt is always a guess. A bug at another node, at another time or of another checker is not covered.
+func doubtRow(name string, classes []check.Class, remedy, what string) row {
+	reason := func(x *Excuser, f *check.Finding) string {
+		for _, doubt := range x.Run.Doubts {
+			if doubt.Rule == name && doubt.Covers(x.checker, f.Nodes, f.From, f.To) {
+				return doubt.Reason
+			}
+		}
+		return ""
+	}
+	return row{excuse: grounds.ByGuess(name, remedy), classes: classes, reason: reason, isDoubt: true, what: what}
+}
+
+// ApplyExcuses gives each finding of an invalid result its excuse, if it has one, and returns the result that the most
+// severe findings make. judging.JudgeAll calls it for every checker. A further call looks only at findings that still
+// count.
+func ApplyExcuses(run *check.Run, r check.Result) check.Result {
+	if r.EffectiveVerdict() != check.Invalid {
+		return r
+	}
+	findings := check.FindingsOf(run, r)
+	x := New(run)
+	x.checker = r.Checker
+	changed := false
+	for i := range findings {
+		if f := &findings[i]; f.Excuse == nil {
+			x.Excuse(f)
+			changed = changed || f.Excuse != nil
+		}
+	}
+	if !changed {
+		return r.WithFindings(findings...)
+	}
+	deciding := check.MostSevere(findings)
+	first := deciding[0]
+	if len(deciding) < len(findings) {
+		r = r.About(first, deciding[1:]...)
+	}
+	r = x.Decide(r, findings)
+	switch r.Verdict {
+	case check.Invalid:
+		return r
+	case check.Unknown:
+		r.Summary += "; but " + first.Excuse.Reason + AdviceFor(first)
+	case check.Valid:
+		r = withoutViolations(r)
+	}
+	r.Title = ""
+	return r
+}
+
+// withoutViolations completes a result whose findings are all allowed. It is valid only if no other violation can be
+// hidden behind them.
+func withoutViolations(r check.Result) check.Result {
+	first := r.Findings()[0]
+	r.Summary = "only excused findings (" + first.Excuse.Reason + "): " + first.Text
+	if slices.ContainsFunc(r.Findings(), func(f check.Finding) bool { return f.MayHideOthers }) {
+		r.Verdict = check.Unknown
+		r.Summary = "the check cannot see past a known finding: " + first.Text
+	}
+	r.Evidence = check.WithoutViolations(r.Evidence)
+	return r
+}
+
+// Excuser has what the rows of the table need to know of a run.
+type Excuser struct {
+	Run    *check.Run
+	faults []histories.FaultInterval
+	steps  []windows.Step
+	joins  []windows.Join
+	losses []check.Loss
+	// Exits has the exits with their excuses, because a node that has exited cannot serve.
+	Exits []check.Finding
+
+	// checker names the checker whose findings are judged.
+	checker string
+}
+
+// New returns the excuser of a run, which has already judged its exits.
+func New(run *check.Run) *Excuser {
+	x := &Excuser{
+		Run: run, faults: histories.FaultIntervals(run.History), joins: windows.Joins(run),
+		losses: check.Losses(run.History), Exits: check.ExitFindings(run, true),
+	}
+	x.steps = windows.Steps(run, x.faults, x.Exits)
+	x.ExcuseAll(x.Exits)
+	return x
+}
+
+// Excuse applies the table to a finding. It is the only function that creates a [check.Excuse].
+func (x *Excuser) Excuse(f *check.Finding) {
+	if f.Class == check.ClassCrash && f.Stop == nil { // The finding is from a checker that is not built in.
+		f.Stop = &check.Stop{Output: strings.Split(f.Text, "\n"), Untimed: f.From != f.To}
+	}
+	for _, rule := range table {
+		if !slices.Contains(rule.classes, f.Class) {
+			continue
+		}
+		reason := rule.reason(x, f)
+		if reason == "" {
+			continue
+		}
+		if rule.allowsExit {
+			reason = "a process may exit " + reason
+		}
+		f.Excuse = &check.Excuse{
+			Rule: rule.excuse.Name(), Reason: reason, Verdict: rule.verdict(), Ground: rule.excuse.Ground(),
+			Remedy: rule.excuse.Remedy(),
+		}
+		return
+	}
+}
+
+// ExcuseAll applies the table to each of the findings.
+func (x *Excuser) ExcuseAll(findings []check.Finding) {
+	for i := range findings {
+		x.Excuse(&findings[i])
+	}
+}
+
+// Decide gives a result its findings, and the verdict that follows from their excuses. After damage the verdict stays
+// invalid, so that reports still prove the violation, and Beyond makes the run unknown.
+func (x *Excuser) Decide(r check.Result, findings []check.Finding) check.Result {
+	switch deciding := check.MostSevere(findings); {
+	case len(deciding) == 0:
+		r.Verdict = check.Valid
+	case check.FollowsDamage(deciding[0]):
+		r.Verdict = check.Invalid
+		r.Beyond = x.nameDamage(deciding...)
+	default:
+		r.Verdict = check.VerdictOf(deciding[0])
+	}
+	return r.WithFindings(findings...)
+}
+
+// AdviceFor returns the end of a summary that tells the user how to settle the guess which excuses a finding.
+func AdviceFor(f check.Finding) string {
+	isOwn := func(r row) bool { return f.IsExcusedBy(r.excuse.Name()) && !r.isDoubt }
+	if !slices.ContainsFunc(table, isOwn) || f.Excuse.Remedy == "" {
+		return ""
+	}
+	return " (to decide it, " + f.Excuse.Remedy + ")"
+}
+
+// ShownExcuse returns the reason that the evidence of a decided result shows for a crash. It is empty for the crashes
+// that make the result invalid, because reports explain the first one without a reason.
+func ShownExcuse(r check.Result, f check.Finding) string {
+	isExplained := r.Beyond != "" && check.FollowsDamage(f)
+	if f.Excuse == nil || isExplained {
+		return ""
+	}
+	return f.Excuse.Reason
+}
+
+func init() { check.ExitExcuser = excuseForExit }
+
+// excuseForExit implements [check.Run.ExcuseForExit].
+func excuseForExit(r *check.Run, node string, now time.Duration, exit *histories.Exit) string {
+	run := *r
+	event := histories.Event{Time: now, Process: histories.Observer, F: histories.Exited, Node: node, Exit: exit}
+	run.History = append(slices.Clip(r.History), event)
+	x := New(&run)
+	f := &x.Exits[len(x.Exits)-1]
+	for _, rule := range table {
+		if rule.allowsExit && f.IsExcusedBy(rule.excuse.Name()) {
+			return rule.reason(x, f)
+		}
+	}
+	return ""
+}

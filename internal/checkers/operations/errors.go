@@ -1,0 +1,121 @@
+package operations
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/checkers/windows"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+)
+
+// Errors groups the errors that clients received, and detects unexpected ones: those that are not documented, do not
+// report a lost connection or a time-out, and do not follow from an injected fault. The outcome of an operation with
+// such an error is a guess, so the run is unknown. So it is if an answer was too long to be recorded.
+type Errors struct {
+	// Documented is nil if the adapter documents no errors, and then no error is unexpected.
+	Documented func(text string) bool
+}
+
+// Name is "errors".
+func (*Errors) Name() string { return "errors" }
+
+const maxErrorKinds = 50
+
+// Check groups the errors.
+func (c *Errors) Check(_ context.Context, run *check.Run) check.Result {
+	kinds := make(map[string]*check.ErrorKind)
+	total, unexpected := 0, 0
+	steps := windows.Steps(run, histories.FaultIntervals(run.History), nil)
+	// The key is the index of the event, because an indeterminate operation has no time of its return.
+	failedAt := make(map[int]windows.Moment)
+	for i := range run.History {
+		if run.History[i].Error != "" {
+			failedAt[run.History[i].Index] = windows.MomentOf(run.History, i)
+		}
+	}
+	for _, op := range histories.Operations(run.History) {
+		if op.Error == "" || op.Refused {
+			continue
+		}
+		total++
+		// A fault on any node counts, because one node may pass on the error of another.
+		byFault := func(line string) bool {
+			pending := windows.Window{From: windows.Moment{At: op.Call, Position: -1}, To: failedAt[op.Returned]}
+			injects := func(w windows.Step) bool { return w.Fault.MayEnd && w.Delayed().Overlaps(pending) }
+			return slices.ContainsFunc(steps, injects) && faultspec.NamesInjectedError(line)
+		}
+		bad := c.Documented != nil && !c.expected(op.Error, byFault)
+		if bad {
+			unexpected++
+		}
+		class := fmt.Sprint(bad, " ", classOf(op.Error))
+		kind := kinds[class]
+		if kind == nil {
+			kind = &check.ErrorKind{Text: op.Error, Unexpected: bad, First: op.Call, Outcomes: make(map[string]int), Example: op}
+			kinds[class] = kind
+		}
+		kind.Count++
+		kind.First, kind.Last = min(kind.First, op.Call), max(kind.Last, op.Call)
+		kind.Outcomes[op.Type.String()]++
+	}
+	e := new(check.ErrorsEvidence)
+	for _, class := range slices.Sorted(maps.Keys(kinds)) {
+		e.Kinds = append(e.Kinds, *kinds[class])
+	}
+	slices.SortStableFunc(e.Kinds, func(a, b check.ErrorKind) int {
+		return cmp.Or(lists.TrueFirst(a.Unexpected, b.Unexpected), cmp.Compare(b.Count, a.Count))
+	})
+	result := check.Result{
+		Verdict: check.Valid, Evidence: e, Summary: fmt.Sprintf("%s of %s, none unexpected", words.Plural(total, "error"),
+			words.Plural(len(kinds), "kind")),
+	}
+	switch cut := slices.IndexFunc(run.History, func(e histories.Event) bool { return e.Cut }); {
+	case cut >= 0:
+		result.Verdict = check.Unknown
+		result.Summary = fmt.Sprintf("answers were too long to be checked; the first at %s from %s: %s",
+			check.Clock(run.History[cut].Time), run.History[cut].Node, run.History[cut].Error)
+	case unexpected > 0:
+		first := e.Kinds[0]
+		result.Verdict = check.Unknown
+		result.Summary = fmt.Sprintf("%s, neither documented nor due to a lost connection; the first at %s by process %d: %s",
+			words.Plural(unexpected, "unexpected error"), check.Clock(first.First), first.Example.Process, first.Text)
+	case c.Documented == nil:
+		if total > 0 {
+			result.Needs = check.NeedErrors
+		}
+		result.Summary = fmt.Sprintf("%s of %s; the adapter documents no expected errors", words.Plural(total, "error"),
+			words.Plural(len(kinds), "kind"))
+	}
+	if more := len(e.Kinds) - maxErrorKinds; more > 0 {
+		e.Kinds, e.More = e.Kinds[:maxErrorKinds], more
+	}
+	return result
+}
+
+// expected judges each line, since a retried operation has an error on each. byFault reports whether a fault
+// explains a line.
+func (c *Errors) expected(text string, byFault func(line string) bool) bool {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line != "" && !c.Documented(line) && !histories.SaysNotLeader(line) &&
+			!answers.Lost.MatchString(line) && !byFault(line) {
+			return false
+		}
+	}
+	return true
+}
+
+// varying matches the parts that differ within a kind: addresses, paths, quoted text, words with digits.
+var varying = lazy.Compile(`"[^"\s]*"|[a-z]+://\S+|\S*\d\S*`)
+
+// classOf returns the common part of the errors of one kind. A quotation with spaces is a message, and not a name.
+func classOf(text string) string { return varying.ReplaceAllString(text, "…") }

@@ -1,0 +1,240 @@
+package processes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/logfile"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+)
+
+// Logs searches the output of the nodes for panics, data races and failed assertions. A panic has the same
+// excuses as an exit, since some programs exit that way, but no fault excuses a race. A stack trace of a handled error
+// does not count.
+//
+// For a process that exits before the cluster is ready, the last lines decide: a failed assertion is a violation, an
+// error about a flag, a file or an address is not.
+type Logs struct {
+	// Pattern matches further forbidden lines. It may be nil.
+	Pattern *regexp.Regexp
+	// Ignore matches the lines that are allowed. It may be nil.
+	Ignore *regexp.Regexp
+}
+
+// Name is "logs".
+func (*Logs) Name() string { return "logs" }
+
+const (
+	maxLogLines   = 20
+	logLinesAfter = 5
+	// forbiddenKind is the kind of a line that matches [Logs.Pattern].
+	forbiddenKind = "line forbidden by the plan"
+)
+
+// Check reads the logs. Without logs the result is skipped.
+func (l *Logs) Check(ctx context.Context, run *check.Run) check.Result {
+	e := &check.LogsEvidence{Nodes: slices.Sorted(maps.Keys(run.Logs))}
+	if len(e.Nodes) == 0 {
+		return check.Skipped(check.NeedLogs, "no node's log was kept", e)
+	}
+	found := &logFindings{x: excuses.New(run), evidence: e, listed: make(map[int]int)}
+	for _, node := range e.Nodes {
+		if err := l.read(ctx, found, node); err != nil {
+			found.gaps = append(found.gaps, fmt.Sprintf("the log of %s could not be read: %v", node, err))
+		}
+	}
+	result := found.result()
+	if result.Verdict == check.Valid && len(found.gaps) > 0 {
+		result.Verdict, result.Summary = check.Unknown, strings.Join(slices.Compact(found.gaps), "; ")
+	}
+	return result
+}
+
+// read adds the forbidden lines of a node's log, or else the crash of a process that exited before the cluster was
+// ready.
+func (l *Logs) read(ctx context.Context, found *logFindings, node string) error {
+	run := found.x.Run
+	logged := newLoggedCrashes(found.x, node)
+	abort := startAborts(run)[node]
+	var last *forbiddenLine // It is judged when the lines after it are known.
+	var previous string
+	var ignored *check.LogLine // Only the first one is listed, because a node may print thousands.
+	crashCount := 0
+	dump := newRequestedDump(run, node)
+	finish := func() {
+		if last != nil {
+			found.add(logged.finding(last))
+		}
+	}
+	err := check.EachLine(ctx, run.Logs[node], func(number int, text string) {
+		found.evidence.Lines++
+		if text == logfile.MatchesCut {
+			found.gaps = append(found.gaps, "the log of "+node+" lacks lines that may show a violation, because there were "+
+				"too many; let the node log less")
+		}
+		plain := crashes.Plain(text)
+		report := crashes.Match(plain)
+		kind := l.wrong(text, report)
+		if dump.has(text) && kind == forbiddenKind {
+			kind = ""
+		}
+		if kind != "" && l.ignores(text) {
+			ignored = cmp.Or(ignored, &check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind})
+			kind = ""
+		}
+		isTaken := last != nil && last.take(number, plain, kind)
+		if kind != "" && !isTaken {
+			finish()
+			line := check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind, Ended: abort.status()}
+			last = newForbiddenLine(line, previous, plain)
+			last.earlierCrashes = crashCount
+		}
+		if report != "" && crashes.EndsProcess(text) {
+			crashCount++
+		}
+		if report != "" {
+			previous = ""
+		} else if plain != "" {
+			previous = plain
+		}
+	})
+	finish()
+	kind, cause := abort.crash()
+	if last == nil && kind != "" {
+		line := check.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}
+		f := logged.finding(newForbiddenLine(line, "", cause))
+		f.Stop.Ignored = l.ignores(cause)
+		found.add(f)
+	}
+	if ignored != nil {
+		f := check.FindingOfLine(run, ignored, "")
+		f.Stop.Ignored = true
+		found.add(f)
+	}
+	return err
+}
+
+// quoted returns the part of a line that the evidence has.
+func quoted(line string) string {
+	return strings.ToValidUTF8(line[:min(len(line), crashes.MaxLineBytes)], "")
+}
+
+// forbiddenLine is a line that must not be in a log, together with the lines that belong to it.
+type forbiddenLine struct {
+	check.LogLine
+	// output has the line before it, and its whole report. The evidence quotes only the beginning.
+	output crashes.Tail
+	// end is the number of the last line in output.
+	end int
+	// earlierCrashes counts the lines of [EndsProcess] before it.
+	earlierCrashes int
+}
+
+func newForbiddenLine(line check.LogLine, previous, text string) *forbiddenLine {
+	f := &forbiddenLine{LogLine: line, end: line.Number}
+	f.output.Add(previous)
+	f.output.Add(text)
+	return f
+}
+
+// take adds a later line if it belongs to the same finding, as the next lines of a panic do. kind is empty unless that
+// line is forbidden too.
+func (f *forbiddenLine) take(number int, text, kind string) (isTaken bool) {
+	isNear := number-f.Number <= logLinesAfter
+	switch {
+	case number != f.end+1, f.isDistinctFrom(number, text, kind):
+		return false
+	case isNear:
+		f.After = append(f.After, quoted(text))
+	case kind != "" || !crashes.ContinuesReport(text):
+		return false
+	}
+	f.output.Add(text)
+	f.end = number
+	return true
+}
+
+// isDistinctFrom reports whether a later line is a finding of its own however close it is, because the excuse of this
+// one must not cover it. The message and the stack of a crash are none, even if the pattern matches them.
+func (f *forbiddenLine) isDistinctFrom(number int, text, kind string) bool {
+	switch {
+	case kind == "" || kind == f.Kind && kind != forbiddenKind:
+		return false
+	case kind == forbiddenKind:
+		isMessage := number == f.Number+1 && strings.HasSuffix(f.Text, ":")
+		return !isMessage && !crashes.ContinuesReport(text)
+	}
+	return kind == string(crashes.DataRace) || f.Kind == forbiddenKind || f.Kind == string(crashes.DataRace)
+}
+
+func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.MatchString(line) }
+
+// logFindings collects the forbidden lines of all logs.
+type logFindings struct {
+	x        *excuses.Excuser
+	evidence *check.LogsEvidence
+	findings []check.Finding
+	// listed counts the listed findings by their severity.
+	listed map[int]int
+	// gaps describes the parts of logs that are missing.
+	gaps []string
+}
+
+// add lists or counts a line. Each severity has a limit of its own, so that excused lines cannot hide a violation.
+func (l *logFindings) add(f check.Finding) {
+	l.x.Excuse(&f)
+	if l.listed[check.SeverityOf(f)] < maxLogLines {
+		l.listed[check.SeverityOf(f)]++
+		l.findings = append(l.findings, f)
+	} else if f.Excuse == nil {
+		l.evidence.More++
+	}
+}
+
+// wrong returns the kind of a forbidden line, or "" for any other.
+func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
+	switch {
+	case report != "":
+		return string(report)
+	case l.Pattern != nil && l.Pattern.MatchString(line):
+		return forbiddenKind
+	}
+	return ""
+}
+
+func (l *logFindings) result() check.Result {
+	e := l.evidence
+	for i := range l.findings { // An entry of known may still excuse all listed lines, but not the others.
+		l.findings[i].MayHideOthers = e.More > 0
+	}
+	result := l.x.Decide(check.Result{Evidence: e}, l.findings)
+	for _, f := range l.findings {
+		line := f.Line
+		line.Excused = excuses.ShownExcuse(result, f)
+		line.Undecided = line.Excused != "" && check.VerdictOf(f) == check.Unknown
+		line.Known = f.IsExcusedBy(check.RuleKnown) && !f.Stop.RepeatsExit
+		e.Found = append(e.Found, *line)
+	}
+	switch found := check.MostSevere(l.findings); result.Verdict {
+	case check.Invalid:
+		result.Summary = found[0].Text + check.AndMore(len(found)+e.More-1, "line")
+	case check.Unknown:
+		result.Summary = found[0].Excuse.Reason + excuses.AdviceFor(found[0]) + ": " + found[0].Text
+	default:
+		result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", words.Plural(e.Lines, "line"),
+			words.Plural(len(e.Nodes), "log"))
+		if len(found) > 0 {
+			result.Summary += fmt.Sprintf(", except %d that a correct system may print (%s)", len(found),
+				found[0].Excuse.Reason)
+		}
+	}
+	return result
+}

@@ -1,0 +1,160 @@
+package mutants
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// TestLikelyCausesNameTheLayerOfEachMutant prints how often the likely cause names the layer that a mutant declares.
+// CAPSIZE_SEED is the first seed. CAPSIZE_MUTANT_RUNS names a directory that keeps the runs for the next measurement.
+func TestLikelyCausesNameTheLayerOfEachMutant(t *testing.T) {
+	testenv.Nightly(t)
+	root, err := harness.SourceRoot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	corpus, err := Load(filepath.Join(root, "ci", "mutants"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("CAPSIZE_SEED"), "1"), 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := cmp.Or(os.Getenv("CAPSIZE_MUTANT_RUNS"), t.TempDir())
+	build := sync.OnceValues(func() (*builds, error) {
+		return buildAll(t.Context(), corpus, root, filepath.Join(dir, "programs"), false)
+	})
+	var traced, untraced causeScore
+	for _, m := range corpus {
+		if m.Correct != "" || !m.Expected() || m.realOnly() || m.Layer == "groups" { // no cause names that layer
+			continue
+		}
+		runs := filepath.Join(dir, strconv.FormatUint(seed, 10), m.Name)
+		if _, err := os.Stat(runs); err != nil {
+			built, err := build()
+			if err != nil {
+				t.Fatal(err)
+			}
+			saveFailures(t, built, &m, seed, runs)
+		}
+		failures := savedFailures(t, runs)
+		if len(failures) > 0 {
+			traced.add(t, "with traces", &m, failures[0])
+			if last := withoutTraces(t.Context(), failures[len(failures)-1]); last != nil {
+				untraced.add(t, "without traces", &m, last)
+			}
+		}
+	}
+	t.Logf("\n| | failures | right | right, first layer | wrong | absent |\n| with traces | %s |\n| without traces | %s |", traced, untraced)
+	if 100*traced.right < 75*traced.all || 100*traced.wrong >= 3*traced.all {
+		t.Error("with traces, want at least 75 % right and fewer than 3 % wrong")
+	}
+}
+
+// saveFailures writes the directory of a mutant's first failing seed. If clients can see the mutant, it continues until
+// a seed fails without traces, too.
+func saveFailures(t *testing.T, built *builds, m *Mutant, seed uint64, runs string) {
+	const seeds, maxFailures = 100, 8
+	if err := cmp.Or(built.rejected[m.Name], os.MkdirAll(runs, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	for end, failed := seed+seeds, 0; seed < end && failed < maxFailures; failed++ {
+		swept, _, err := built.simulate(t.Context(), m, seed, end-seed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		at := slices.IndexFunc(swept.Findings, func(f harness.Finding) bool { return f.Status == harness.StatusInvalid })
+		if at < 0 {
+			return
+		}
+		found := swept.Findings[at]
+		seed = found.Seed + 1
+		command := exec.CommandContext(t.Context(), built.checker(m.Name), append(m.arguments(found.Seed), "--runs="+runs,
+			"--name="+strconv.Itoa(failed))...)
+		command.Dir, command.Env = runs, []string{environment(m.Name), "GOMAXPROCS=1"}
+		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != int(harness.StatusInvalid) {
+			t.Fatalf("%s: seed %d is invalid in a sweep, but not by itself: %v\n%s", m.Name, found.Seed, err, out)
+		}
+		if saved := savedFailures(t, runs); m.Visible != clients || withoutTraces(t.Context(), saved[len(saved)-1]) != nil {
+			return
+		}
+	}
+}
+
+// savedFailures reads the first and the last of the runs that saveFailures wrote.
+func savedFailures(t *testing.T, runs string) (all []*reports.Run) {
+	paths, _ := filepath.Glob(filepath.Join(runs, "[0-9]", "[0-9]*", "verdict.json")) // the pattern is valid
+	if len(paths) > 2 {
+		paths = []string{paths[0], paths[len(paths)-1]}
+	}
+	for _, path := range paths {
+		dir := rundir.Directory(filepath.Dir(path))
+		run, err := rundir.Load(dir)
+		judgement, judgementErr := rundir.LoadJudgement(dir)
+		if err := cmp.Or(err, judgementErr); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, publish.Report(run, judgement))
+	}
+	return all
+}
+
+// withoutTraces returns a run as a system would leave it that reports only roles and terms; nil if it is not invalid.
+func withoutTraces(ctx context.Context, r *reports.Run) *reports.Run {
+	blind := *r
+	blind.Traces, blind.Results = nil, slices.DeleteFunc(slices.Clone(r.Results), func(result checkers.Result) bool {
+		switch result.Evidence.(type) {
+		case *checkers.InvariantsEvidence, *checkers.LeadersEvidence, *checkers.AgreementEvidence:
+			return true
+		}
+		return false
+	})
+	blind.Results = append(blind.Results, checkers.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: r.History, Faults: r.Faults},
+		[]checkers.Checker{&checkers.Leaders{}, &checkers.Invariants{}})...)
+	if checkers.Overall(blind.Results) != checkers.Invalid {
+		return nil
+	}
+	return &blind
+}
+
+// causeScore counts causes. A cause names at most two layers, and is right if the mutant's is one of them.
+type causeScore struct{ all, right, first, wrong int }
+
+func (s *causeScore) add(t *testing.T, mode string, m *Mutant, r *reports.Run) {
+	cause, outcome := r.Cause(), "absent"
+	s.all++
+	switch at := slices.Index(cause.Layers[:], m.Layer); {
+	case at == 0:
+		s.first++
+		fallthrough
+	case at > 0:
+		s.right++
+		outcome = "right"
+	case cause.Layers[0] != "":
+		s.wrong++
+		outcome = "WRONG"
+	}
+	title, _ := reports.TitleOf(r)
+	t.Logf("%s|%s|%s|%s|%s|%s|%s", mode, outcome, m.Name, m.Layer, cause.Layers, title, cause.Text)
+}
+
+func (s causeScore) String() string {
+	share := func(n int) string { return fmt.Sprintf("%d (%.1f %%)", n, 100*float64(n)/float64(max(s.all, 1))) }
+	return fmt.Sprintf("%d | %s | %s | %s | %s", s.all, share(s.right), share(s.first), share(s.wrong), share(s.all-s.right-s.wrong))
+}

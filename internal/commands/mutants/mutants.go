@@ -1,0 +1,137 @@
+// Package mutants runs mutation tests. It adds one deliberate bug at a time to the reference node,
+// and measures whether and how fast a checker detects it.
+//
+// A mutant is a file in ci/mutants: a header of "Key: value" lines, followed by a patch, which is
+// applied to a copy of the source. So the node has no code for its mutants.
+package mutants
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/capsize-raft/capsize/internal/commands/corpus"
+)
+
+// Mutant is one deliberate bug, or a correct variant.
+type Mutant struct {
+	Name     string   // the file's name without .patch
+	Breaks   string   // what it breaks, in a sentence
+	Correct  string   // of a variant without a bug: why it keeps every promise
+	Layer    string   // the part of the node that differs
+	Visible  string   // who can see the bug: clients, traces or states
+	Source   string   // the real bug that it imitates
+	CaughtBy []string // checkers of which one must find a violation; empty: detection is not expected
+	Workload string
+	Nemesis  []string // faults that reveal it
+	Schedule string   // file in the same directory, if random faults do not reveal it
+	Groups   int      // the number of Raft groups that reveals it; 0: one
+	Needs    string   // what detection requires, if CaughtBy is empty
+	Patch    []byte
+}
+
+// Expected reports whether the mutant must be detected.
+func (m *Mutant) Expected() bool { return len(m.CaughtBy) > 0 }
+
+// Load reads the mutants of a directory, or only those with the given names.
+func Load(dir string, names []string) ([]Mutant, error) {
+	return corpus.Load("the directory of mutants", dir, ".patch", names, read)
+}
+
+func read(path string) (Mutant, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return Mutant{}, fmt.Errorf("load mutant: %w", err)
+	}
+	mutant, err := parse(strings.TrimSuffix(filepath.Base(path), ".patch"), data)
+	if err != nil {
+		return mutant, fmt.Errorf("load mutant %s: %w", path, err)
+	}
+	mutant.Visible = cmp.Or(mutant.Visible, clients)
+	if visible := []string{clients, traces, states}; !slices.Contains(visible, mutant.Visible) {
+		return mutant, fmt.Errorf("load mutant %s: Visible-to: %q: want one of %s", path, mutant.Visible,
+			strings.Join(visible, ", "))
+	}
+	if mutant.Schedule != "" {
+		mutant.Schedule = filepath.Join(filepath.Dir(path), mutant.Schedule)
+	}
+	return mutant, nil
+}
+
+// parse parses the file of a mutant.
+func parse(name string, data []byte) (Mutant, error) {
+	m := Mutant{Name: name}
+	head, patch, found := bytes.Cut(data, []byte("\n--- "))
+	if !found {
+		return m, fmt.Errorf("no patch: want a line that begins with %q after the header", "--- ")
+	}
+	m.Patch = append([]byte("--- "), patch...)
+	lines := bufio.NewScanner(bytes.NewReader(head))
+	for lines.Scan() {
+		key, value, ok := strings.Cut(lines.Text(), ":")
+		value = strings.TrimSpace(value)
+		if !ok {
+			if strings.TrimSpace(lines.Text()) == "" {
+				continue
+			}
+			return m, fmt.Errorf("header line %q: want \"Key: value\"", lines.Text())
+		}
+		if err := m.set(key, value); err != nil {
+			return m, err
+		}
+	}
+	if (m.Breaks == "") == (m.Correct == "") || m.Workload == "" || len(m.Nemesis) == 0 {
+		return m, fmt.Errorf("the header needs Workload, Nemesis, and either Breaks or Correct")
+	}
+	if m.Breaks != "" && !m.Expected() && m.Needs == "" {
+		return m, fmt.Errorf("the header needs Caught-by or Needs")
+	}
+	return m, lines.Err()
+}
+
+func (m *Mutant) set(key, value string) error {
+	switch key {
+	case "Breaks":
+		m.Breaks = value
+	case "Correct":
+		m.Correct = value
+	case "Layer":
+		m.Layer = value
+	case "Visible-to":
+		m.Visible = value
+	case "Source":
+		m.Source = value
+	case "Caught-by":
+		m.CaughtBy = list(value)
+	case "Workload":
+		m.Workload = value
+	case "Nemesis":
+		m.Nemesis = list(value)
+	case "Schedule":
+		m.Schedule = value
+	case "Groups":
+		var err error
+		if m.Groups, err = strconv.Atoi(value); err != nil || m.Groups < 1 {
+			return fmt.Errorf("header key Groups: %q: want a number from 1", value)
+		}
+	case "Needs":
+		m.Needs = value
+	default:
+		return fmt.Errorf("header key %q: want Breaks, Correct, Layer, Source, Visible-to, Caught-by, Workload, "+
+			"Nemesis, Schedule, Groups or Needs", key)
+	}
+	return nil
+}
+
+func list(value string) []string {
+	return strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }

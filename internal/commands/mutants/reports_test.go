@@ -1,0 +1,150 @@
+package mutants
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// faultyNode is the only node that runs a mutant, so the others are innocent whatever a report concludes.
+const faultyNode = "n2"
+
+// eventOfMutant has a pattern for the event that each mutant in testdata/reports needs. It follows from the patch.
+var eventOfMutant = map[string]string{
+	"install-freezes-commit-index":    installation,
+	"install-keeps-old-reader":        installation,
+	"failed-snapshot-blocks-writes":   `error with a snapshot|sending the snapshot`,
+	"restored-node-ignores-snapshots": restart,
+	"restarted-node-cannot-lead":      restart,
+	"repaired-log-closes-peers":       `power failure|torn write|repaired the log`,
+	"handover-crashes-former-leader":  transfer,
+	"successor-commits-alone":         transfer,
+	"lost-quorum-confirms-reads":      lostQuorum,
+	"lost-quorum-stops-replication":   lostQuorum,
+	"removal-breaks-next-snapshot":    `was (removed|replaced|asked to leave)|` + memberChange,
+	"former-learner-drops-reads":      `was (demoted|added|asked to stop voting)|` + memberChange,
+}
+
+// The events of several mutants.
+const (
+	installation = `installed a snapshot|received the snapshot`
+	restart      = `restarted`
+	lostQuorum   = `lost its quorum`
+	transfer     = `a transfer began|asked to (take|hand) over`
+	memberChange = `change of the members`
+)
+
+// accusedNode matches a title that names a single node as the place or the cause of its failure.
+var accusedNode = regexp.MustCompile(`(?:on|caused by) (n\d)(?:$| after| took)`)
+
+// A report is right if its title, its cause or its shared events name the faulty node and the event, and if it blames
+// no other node. The story does not count, because it has most events of a short test. CAPSIZE_MUTANT_RUNS may name a
+// directory that keeps the runs.
+func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
+	testenv.Nightly(t)
+	dir := cmp.Or(os.Getenv("CAPSIZE_MUTANT_RUNS"), t.TempDir())
+	plan := harness.DefaultPlan()
+	plan.System = "command"
+	plan.SystemFile = writeBlackBox(t, filepath.Join("testdata", "reports"), dir)
+	plan.Cluster = "virtual"
+	plan.Seed = 1
+	all, right := 0, 0
+	for _, name := range sortedKeys(eventOfMutant) {
+		t.Run(name, func(t *testing.T) {
+			all++
+			plan.Runs = filepath.Join(dir, "runs", name)
+			plan.Settings = []string{"mutant=" + name}
+			search, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: 2 * time.Minute, Shrink: 30 * time.Second})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if len(search.Failures) == 0 {
+				t.Skip("not found, which counts as a wrong report: " + search.Headline)
+			}
+			if isRight(t, search.Failures[0].Run, eventOfMutant[name]) {
+				right++
+			}
+		})
+	}
+	t.Logf("%d of %d reports are right", right, all)
+	if all == 0 || 4*right < 3*all {
+		t.Error("want at least three quarters")
+	}
+}
+
+func isRight(t *testing.T, report *reports.Run, event string) bool {
+	cause := report.Cause()
+	text := report.Title + "\n" + cause.Text
+	for _, e := range report.Shared {
+		text += fmt.Sprintf("\n%s: %s %s", e.Node, e, e.Line)
+	}
+	accused := accusedNode.FindStringSubmatch(report.Title)
+	if accused != nil && accused[1] != faultyNode || cmp.Or(cause.Node, faultyNode) != faultyNode {
+		t.Errorf("an innocent node is blamed:\n%s", text)
+		return false
+	}
+	// A list of nodes, such as a quorum, singles out none.
+	namesNode := strings.Contains(listOfNodes.ReplaceAllString(text, ""), faultyNode)
+	namesEvent := regexp.MustCompile(event).MatchString(text)
+	t.Logf("node: %t, event: %t\n%s", namesNode, namesEvent, text)
+	return namesNode && namesEvent
+}
+
+var listOfNodes = regexp.MustCompile(`\(n\d[^)]*\)|n\d((,| and| or| \|)? n\d)+`)
+
+// correct is the name of a mutant without a change, by which a program with several mutants runs the correct node.
+const correct = "correct"
+
+// writeBlackBox writes a module with the node and all mutants of a directory, and returns its system file. The setting
+// mutant selects that of [faultyNode].
+func writeBlackBox(t *testing.T, mutants, dir string) (systemFile string) {
+	root, rootErr := harness.SourceRoot()
+	corpus, corpusErr := Load(mutants, nil)
+	if err := errors.Join(rootErr, corpusErr); err != nil {
+		t.Fatal(err)
+	}
+	patches := map[string]map[string][]byte{correct: nil}
+	for _, m := range corpus {
+		var err error
+		if patches[m.Name], err = m.patched(t.Context(), root); err != nil {
+			t.Fatal(err)
+		}
+	}
+	trees := distribute(root, patches, sortedKeys(patches), &builds{rejected: make(map[string]error)})
+	if len(trees) != 1 || len(trees[0].mutants) != len(patches) {
+		t.Fatal("the mutants do not fit into one program")
+	}
+	dir = filepath.Join(dir, "source")
+	problems := []error{os.RemoveAll(dir)}
+	for _, part := range append([]string{"internal/base"}, nodeSource...) {
+		problems = append(problems, os.CopyFS(filepath.Join(dir, part), os.DirFS(filepath.Join(root, part))))
+	}
+	texts := trees[0].files
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(filepath.Join(root, name))
+		problems = append(problems, err)
+		texts[name] = text
+	}
+	texts["raftnode.yaml"] = fmt.Appendf(bytes.Replace(blackBox, []byte("vary:\n"), []byte("vary:\n  mutant: [correct]\n"), 1),
+		"package: ./cmd/raftnode\nenv: {%s: '{{if eq .Node %q}}{{.Setting \"mutant\"}}{{else}}correct{{end}}'}\n",
+		selector, faultyNode)
+	for name, text := range texts {
+		problems = append(problems, os.WriteFile(filepath.Join(dir, name), text, 0o644))
+	}
+	if err := errors.Join(problems...); err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(dir, "raftnode.yaml")
+}

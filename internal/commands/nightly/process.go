@@ -1,0 +1,179 @@
+package nightly
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+const (
+	// slack is added to the limits of the plan. A run that takes longer is killed.
+	slack = 5 * time.Minute
+
+	// maxTail is how many bytes of a run's output are reported if it has no verdict.
+	maxTail = 2000
+)
+
+// Process returns a runner that starts `checker run` for each plan. So each run has its own memory
+// limit for checkers, and a crash affects no other run.
+func Process(checker string) Runner {
+	return func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+		var id string
+		if newID, isOfNight := ctx.Value(newIDKey{}).(func() string); isOfNight {
+			id = newID()
+		}
+		own := reports.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: time.Now()}
+		c := call{checker: checker, plan: plan, runID: id}
+		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
+		c.limit = plan.ReadyLimit + plan.TimeLimit + plan.Overtime + plan.Hold + endLimit(plan)
+		_, err := ask[struct{}](ctx, c, nil, "run")
+		result, _ := find(plan.Runs, own)
+		if result.Verdict == "" {
+			return result, cmp.Or(err, errors.New("checker run has left no verdict"))
+		}
+		return result, nil
+	}
+}
+
+// newIDKey is the key of a function in the context of a [Runner]. It chooses an ID for the run and records it, so that
+// the night never takes the run of another night with the same name and seed.
+type newIDKey struct{}
+
+// A call is a command of the checker in a process of its own, which ends with the night.
+type call struct {
+	checker string
+	// A run gets the whole plan as its configuration, and a search some of its keys.
+	plan harness.Plan
+	keys []string
+	// after is the rotation of a search, and runID the ID of a run. Other commands have neither.
+	after *reports.Rotation
+	runID string
+	// limit is the time after which the command is interrupted, as by Ctrl-C.
+	limit time.Duration
+	// say gets its lines of progress. It may be nil.
+	say func(line string)
+}
+
+// ask runs a command, and returns the result that it prints as JSON. If the command prints several values, isResult
+// gets each one at once, and says whether it is the result. It is nil for other commands.
+func ask[T any](ctx context.Context, c call, isResult func(*T) bool, args ...string) (last *T, err error) {
+	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = work.Remove() }()
+	flags, err := c.writeFiles(args[0], work.Path)
+	if err != nil {
+		return nil, fmt.Errorf("write the plan of %s: %w", c.plan.Name, err)
+	}
+	printed, stdout := io.Pipe()
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		values := json.NewDecoder(printed)
+		for value := new(T); values.Decode(value) == nil; value = new(T) {
+			if isResult == nil || isResult(value) {
+				last = value
+			}
+		}
+		_, _ = io.Copy(io.Discard, printed) // so that the command is never blocked
+	})
+	ctx, cancel := context.WithTimeout(ctx, c.limit)
+	defer cancel()
+	output, exit := child.Run(ctx, child.Command{
+		Path: c.checker, Args: slices.Concat(args, flags), Env: append(environment(), rundir.IDVariable+"="+c.runID),
+		Stop: os.Interrupt, Grace: endLimit(c.plan), IsLeashed: true, Stdout: stdout, EachLine: c.say,
+	}, maxTail)
+	_ = stdout.Close() // it returns nil
+	reading.Wait()
+	if last == nil {
+		why := cmp.Or(errors.Join(exit, ctx.Err()), errors.New("exit status 0"))
+		return nil, fmt.Errorf("checker %s returned no verdict (%w): %s", args[0], why, strings.TrimSpace(output))
+	}
+	return last, nil
+}
+
+// writeFiles writes the files of a command to dir, and returns its flags.
+func (c call) writeFiles(command, dir string) (flags []string, err error) {
+	if err := makeAbsolute(&c.plan); err != nil {
+		return nil, err
+	}
+	// The night then has the values too, which its later children need to repeat the runs of this one.
+	if err := c.plan.ReferToSecrets(); err != nil {
+		return nil, err
+	}
+	config := harness.Directory(dir).Plan()
+	switch command {
+	case "run":
+		return []string{"--config", config, "--json"}, c.plan.Save(config)
+	case "explore":
+		rotation := filepath.Join(dir, "rotation.json")
+		keys, err := encodeKeys(c.plan, c.keys)
+		err = errors.Join(err, harness.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
+		return []string{"--config", config, "--after", rotation, "--json"}, err
+	}
+	return []string{"--json"}, nil
+}
+
+// endLimit is how long a run may take after its clients have ended: to heal all faults, with the ready limit for each
+// restart of a stalled system, to read everything, and to judge.
+func endLimit(plan harness.Plan) time.Duration {
+	return time.Duration(2*plan.Nodes+10)*plan.ReadyLimit + 2*plan.RecoveryLimit + plan.CheckTimeout + slack
+}
+
+// makeAbsolute is for the files of a plan that is saved elsewhere.
+func makeAbsolute(plan *harness.Plan) error {
+	for _, file := range []*string{&plan.Schedule, &plan.SystemFile} {
+		if *file == "" {
+			continue
+		}
+		absolute, err := filepath.Abs(*file)
+		if err != nil {
+			return fmt.Errorf("find %s: %w", *file, err)
+		}
+		*file = absolute
+	}
+	return nil
+}
+
+// environment returns the environment without variables that would change the plan, or let the run
+// write to the job's page on GitHub.
+func environment() []string {
+	var kept []string
+	for _, variable := range os.Environ() {
+		name, _, _ := strings.Cut(variable, "=")
+		job := slices.Contains([]string{"GITHUB_RUN_ID", "GITHUB_SERVER_URL", "GITHUB_REPOSITORY", "GITHUB_SHA"}, name)
+		if job || !strings.HasPrefix(name, "CAPSIZE_") && !strings.HasPrefix(name, "GITHUB_") {
+			kept = append(kept, variable)
+		}
+	}
+	return kept
+}
+
+// find returns a run that a night has begun. Only [Process] records the ID before the run has ended. Without it, the
+// run is the first with the name and the seed since the start.
+func find(runs string, made reports.Made) (reports.NightRun, bool) {
+	dirs, _ := os.ReadDir(filepath.Join(runs, made.Name)) // not Glob: the path of the store may have special characters
+	for _, dir := range dirs {
+		digest, err := harness.LoadDigest(harness.Directory(filepath.Join(runs, made.Name, dir.Name())))
+		isAlike := made.ID == "" && digest.Seed == made.Seed && !digest.Started.Before(made.Started)
+		if err == nil && (isAlike || made.ID != "" && digest.ID == made.ID) {
+			return reports.NightRun{Path: made.Name + "/" + dir.Name(), Digest: digest}, true
+		}
+	}
+	return reports.NightRun{}, false
+}

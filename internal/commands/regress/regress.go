@@ -1,0 +1,158 @@
+// Package regress repeats tests that have found a bug.
+//
+// [Save] turns a user's failed run into a directory that can be committed, and [LoadSaved] reads such tests for the
+// checkout that they are in.
+//
+// A [Case] tests whether Capsize still detects a known bug in a released system. It is a YAML file in ci/regress: a
+// plan, the checkers that must find a violation, and a system without the bug, for which the same plan must be valid.
+package regress
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/commands/corpus"
+	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/virtual"
+)
+
+// Case is a known bug.
+type Case struct {
+	Name  string `yaml:"-"`     // the file's name without .yaml
+	About string `yaml:"about"` // the bug, in a sentence or two
+	Link  string `yaml:"link"`  // to its report
+	// Found is the time to detection when the case was written, and the machine.
+	Found  string        `yaml:"found"`
+	By     []string      `yaml:"by"`     // checkers of which one must find a violation
+	Budget time.Duration `yaml:"budget"` // for all runs until then
+	Plan   harness.Plan  `yaml:"plan"`   // overrides the defaults of checker run
+	// Signs tell the bug from others of the same release. A search counts only a run that has all of them.
+	Signs []Sign `yaml:"signs"`
+	// Control selects a system without the bug, whose run must be valid. Nil: there is none.
+	Control *Control `yaml:"control"`
+}
+
+// Control is a system without the bug: another release, or other settings.
+type Control struct {
+	System        string   `yaml:"system"`         // empty: the same
+	SystemVersion string   `yaml:"system-version"` // empty: the same, unless System is set
+	NodeEnv       []string `yaml:"node-env"`       // in addition to the plan's
+}
+
+// String returns the differences from the plan.
+func (c *Control) String() string {
+	return strings.Join(slices.DeleteFunc(slices.Concat([]string{c.System, c.SystemVersion}, c.NodeEnv),
+		func(s string) bool {
+			return s == ""
+		}), " ")
+}
+
+// Load reads the cases of a directory, or only those with the given names.
+func Load(dir string, names []string) ([]Case, error) {
+	return corpus.Load("--corpus", dir, ".yaml", names, read)
+}
+
+func read(path string) (Case, error) {
+	data, err := yamlfile.Read(path)
+	if err != nil {
+		return Case{}, fmt.Errorf("load regression: %w", err)
+	}
+	c, err := parse(strings.TrimSuffix(filepath.Base(path), ".yaml"), filepath.Dir(path), data)
+	if err != nil {
+		return c, fmt.Errorf("load regression %s: %w", path, err)
+	}
+	return c, nil
+}
+
+// parse parses the file of a case. The path of its schedule is relative to dir.
+func parse(name, dir string, data []byte) (Case, error) {
+	c := Case{Name: name, Plan: harness.DefaultPlan()}
+	if err := yamlfile.Decode(data, &c); err != nil {
+		return c, mistakes.InYAML(err, reflect.TypeFor[Case]())
+	}
+	if c.About == "" || c.Link == "" || len(c.By) == 0 || c.Budget <= 0 {
+		return c, errors.New("want about, link, by and budget")
+	}
+	for i, sign := range c.Signs {
+		if err := sign.validate(); err != nil {
+			return c, fmt.Errorf("sign %d: %w", i+1, err)
+		}
+	}
+	if c.Plan.Schedule != "" {
+		c.Plan.Schedule = filepath.Join(dir, c.Plan.Schedule)
+	}
+	c.Plan.ResolveSystem(dir)
+	c.Plan.KeepFormerRelease()
+	if err := c.Plan.Validate(); err != nil {
+		return c, fmt.Errorf("plan: %w", err)
+	}
+	if c.Control != nil {
+		if c.Control.String() == "" {
+			return c, errors.New("control: want another system, system-version or node-env")
+		}
+		control := c.ControlPlan()
+		if err := control.Validate(); err != nil {
+			return c, fmt.Errorf("control: %w", err)
+		}
+	}
+	c.Plan.Name = "regress-" + name
+	return c, nil
+}
+
+// ControlPlan returns the plan for the control, which must be valid. Control must not be nil.
+func (c Case) ControlPlan() harness.Plan {
+	plan := c.Plan
+	plan.Name = "regress-" + c.Name + "-control"
+	if c.Control.System != "" {
+		plan.System, plan.SystemVersion = c.Control.System, ""
+	}
+	plan.SystemVersion = cmp.Or(c.Control.SystemVersion, plan.SystemVersion)
+	plan.KeepFormerRelease()
+	plan.NodeEnv = slices.Concat(plan.NodeEnv, c.Control.NodeEnv)
+	return plan
+}
+
+// Hunt runs the plan until the bug is detected or the budget is used up.
+func (c Case) Hunt(ctx context.Context, runs string, out io.Writer) (hunt.Found, error) {
+	plan := c.Plan
+	plan.Runs = runs
+	return hunt.For(ctx, plan, c.Budget, c.By, out)
+}
+
+// Explore searches for the bug as checker simulate does, or as checker explore does if the system cannot run in virtual
+// time. Of the plan it keeps only what selects and configures the system, and its cluster; of the options it replaces
+// the plan, except for its seed and directory, and what counts as a violation.
+func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
+	plan := harness.DefaultPlan()
+	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
+	plan.System, plan.SystemVersion, plan.SystemFile = c.Plan.System, c.Plan.SystemVersion, c.Plan.SystemFile
+	plan.NodeBinary, plan.NodeArgs, plan.NodeEnv = c.Plan.NodeBinary, c.Plan.NodeArgs, c.Plan.NodeEnv
+	plan.UpgradeTo = c.Plan.UpgradeTo
+	simulated := plan
+	simulated.Cluster = virtual.Cluster
+	if runtime.GOOS == "linux" && !simulated.NeedsSupervisor() && simulated.Validate() == nil {
+		plan = simulated
+	}
+	e.Plan, e.By = plan, c.By
+	e.Counts = c.hasSigns
+	return hunt.Blind(ctx, e)
+}
+
+// Check runs the plan once with the control.
+func (c Case) Check(ctx context.Context, runs string, out io.Writer) (hunt.Found, error) {
+	plan := c.ControlPlan()
+	plan.Runs = runs
+	return hunt.For(ctx, plan, 0, nil, out)
+}

@@ -1,0 +1,75 @@
+package agent
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/storage"
+)
+
+// Storage asks where a process with a data directory has written since its first start.
+type Storage struct {
+	Process string `json:"process"`
+}
+
+// StorageReply answers Storage.
+type StorageReply = storage.Report
+
+func (s *Storage) validate() error { return validateName("process", s.Process) }
+
+func (s Storage) handle(a *agent, _ uint64) (StorageReply, error) {
+	tracker := a.trackers.find(s.Process)
+	if tracker == nil {
+		return StorageReply{}, fmt.Errorf("%s was not started with a data directory", s.Process)
+	}
+	var open []string
+	if l := a.supervisor.running(s.Process); l != nil {
+		open = l.OpenFiles()
+	}
+	return tracker.Report(open), nil
+}
+
+// trackers has a tracker for each process with a data directory. The zero value has none.
+type trackers struct {
+	mu        sync.Mutex
+	byProcess map[string]*storage.Tracker
+}
+
+func (t *trackers) find(process string) *storage.Tracker {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.byProcess[process]
+}
+
+// starting is called before each start of a process.
+func (t *trackers) starting(root string, spec clusters.Process) {
+	if spec.Data == "" {
+		return
+	}
+	if tracker := t.find(spec.Name); tracker != nil {
+		tracker.Restarting()
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.byProcess == nil {
+		t.byProcess = make(map[string]*storage.Tracker)
+	}
+	t.byProcess[spec.Name] = storage.New(root, spec)
+}
+
+// measure is called before a fault may take data from a process.
+func (t *trackers) measure(process string) {
+	if tracker := t.find(process); tracker != nil {
+		tracker.Measure()
+	}
+}
+
+func (t *trackers) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, tracker := range t.byProcess {
+		tracker.Close()
+	}
+}

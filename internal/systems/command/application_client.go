@@ -1,0 +1,198 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/systems/web"
+)
+
+// ownClient sends the requests of an application to one node.
+type ownClient struct {
+	system  *System
+	cluster clusters.Cluster
+	node    string
+	web     *web.Client    // nil: that of the system
+	program *programClient // nil: the file has none
+}
+
+func (c *client) own() ownClient {
+	return ownClient{system: c.system, cluster: c.cluster, node: c.node, web: c.web}
+}
+
+func (c *programClient) own() ownClient {
+	return ownClient{system: c.system, cluster: c.cluster, node: c.node, program: c}
+}
+
+// Send implements [requests.Client].
+func (c *client) Send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+	return c.own().send(ctx, name, key, value)
+}
+
+// Send implements [requests.Client].
+func (c *programClient) Send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+	return c.own().send(ctx, name, key, value)
+}
+
+// CopyKept implements [requests.Keeper].
+func (c *client) CopyKept(from, to string, edit func(string) string) {
+	c.system.copyKept(from, to, edit)
+}
+
+// CopyKept implements [requests.Keeper].
+func (c *programClient) CopyKept(from, to string, edit func(string) string) {
+	c.system.copyKept(from, to, edit)
+}
+
+func (s *System) copyKept(from, to string, edit func(string) string) {
+	values := s.keptByKey.of(from)
+	for name, value := range values {
+		values[name] = edit(value)
+	}
+	s.keptByKey.set(to, values)
+}
+
+// perform performs an operation of the workload. A read returns a digest of its answer, or 0 if it found nothing.
+func (c ownClient) perform(ctx context.Context, f, key string, value histories.Value) (histories.Reply, error) {
+	parts, isNamed := value.Ints()
+	if !isNamed {
+		reads := f == requests.Read && len(c.system.spec.Client.Reads) > 0
+		return histories.Reply{}, c.sendAny(ctx, reads, key, c.system.probeValue())
+	}
+	name, _ := histories.TextOf(parts[0])
+	if f == requests.Change {
+		_, err := c.send(ctx, name, key, parts[1])
+		return histories.Reply{}, err
+	}
+	answer, err := c.send(ctx, name, key, 0)
+	if !answer.Found {
+		return histories.Reply{Value: histories.Int(0)}, err
+	}
+	return histories.Reply{Value: histories.Int(1 + int64(crc32.ChecksumIEEE(answer.Data)))}, err
+}
+
+// probeValue returns a number that no workload and no earlier probe has used, and that fits into 31 bits.
+func (s *System) probeValue() int64 { return 1_500_000_000 + s.requests.Add(1) }
+
+// sendAny shows whether the node serves changes, or reads. It tries each until one succeeds, because a request may
+// depend on the state of the key. If the node refuses some and fails none, it serves too.
+func (c ownClient) sendAny(ctx context.Context, reads bool, key string, value int64) error {
+	result := histories.Definite(requests.ErrNotKept)
+	for _, r := range c.system.spec.Client.own {
+		if r.IsRead != reads {
+			if r.IsRead && len(r.Keeps) > 0 { // a later change may need its values, and reports if they are missing
+				_, _ = c.send(ctx, r.Name, key, 0)
+			}
+			continue
+		}
+		_, err := c.send(ctx, r.Name, key, value)
+		switch {
+		case errors.Is(err, requests.ErrNotKept):
+		case errors.As(err, new(*histories.Refusal)):
+			if errors.Is(result, requests.ErrNotKept) {
+				result = nil
+			}
+		case errors.As(err, new(answers.Error)) && !errors.Is(err, histories.ErrNotSent):
+			result = fmt.Errorf("%s: %w", r.Name, err)
+		default:
+			return err
+		}
+	}
+	return result
+}
+
+// send sends a request once, and keeps the values of its answer for its key. A change that finds nothing, or whose
+// answer lacks such a value, counts as refused.
+func (c ownClient) send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+	r := c.system.spec.Client.ownRequest(name)
+	values := c.system.keptByKey.of(key)
+	if slices.ContainsFunc(r.about.Needs, func(name string) bool { return values[name] == "" }) {
+		return requests.Answer{}, histories.Definite(requests.ErrNotKept)
+	}
+	about := operation{Key: key, Value: value, Request: c.system.requests.Add(1)}
+	exchange := c.call
+	if r.Program {
+		exchange = c.askProgram
+	}
+	answer, err := exchange(ctx, r, about, values)
+	own := Request{Answers: r.step.Answers[:len(r.Answers)]}
+	result := requests.Answer{
+		Data: answer.data, Status: answer.status, IsAssumed: !r.Program && own.ruleFor(&answer) == nil,
+	}
+	r.step.showToWatcher(ctx, answers.Received{Node: c.node, IsStated: !result.IsAssumed, Err: err}, answer)
+	isRefused := errors.As(err, new(*histories.Refusal))
+	if err != nil && !isRefused {
+		return result, err
+	}
+	rule := r.step.ruleFor(&answer)
+	result.Found = !isRefused && (rule == nil || rule.Means != meansNotFound)
+	kept, lacking := r.step.valuesIn(answer)
+	if result.Found && lacking == nil {
+		c.system.keptByKey.set(key, kept)
+	} else if !r.about.IsRead {
+		result.IsAssumed = result.IsAssumed || result.Found
+		return result, refusalWith{"refused: " + r.step.describe(answer)}
+	}
+	return result, nil
+}
+
+// refusalWith is a [histories.Refusal] with a text of its own, for an operation that compares no value.
+type refusalWith struct{ text string }
+
+func (r refusalWith) Error() string { return r.text }
+func (refusalWith) Unwrap() error   { return new(histories.Refusal) }
+
+// call sends an HTTP request or runs a command, after the steps before it.
+func (c ownClient) call(
+	ctx context.Context, r *OwnRequest, about operation, values map[string]string,
+) (answer httpAnswer, err error) {
+	s := c.system
+	if err := s.ready(ctx, c.cluster, c.node); err != nil {
+		return answer, err
+	}
+	if r.usesGroup {
+		about.Group, err = s.spec.groupOf(about.Key)
+		if err != nil {
+			return answer, histories.InHarness(err)
+		}
+	}
+	unique, _ := about.Value.(int64)
+	in := invocation{
+		node: c.node, about: about, values: values, web: c.web,
+		view: ownView{
+			nodeView: s.viewOf(c.cluster, c.node), Key: about.Key, Group: about.Group, Value: unique, Request: about.Request,
+		},
+	}
+	err = s.afterSteps(ctx, c.cluster, r.Before, in, func(in invocation) (err error) {
+		in.received = func(answer httpAnswer) { s.failure.note(s.hideSecrets(&r.step, answer)) }
+		answer, err = s.send(ctx, c.cluster, &r.step.Call, in)
+		return err
+	})
+	return answer, err
+}
+
+// askProgram returns the value of the program's answer. The program gets the kept values of the key as its args.
+func (c ownClient) askProgram(
+	ctx context.Context, r *OwnRequest, about operation, values map[string]string,
+) (httpAnswer, error) {
+	asked := request{Workload: requests.Application, F: r.about.Name, Key: about.Key, Args: make(map[string]any)}
+	if !r.about.IsRead {
+		asked.Value = about.Value
+	}
+	for name, value := range values {
+		asked.Args[name] = value
+	}
+	if _, err := c.program.perform(ctx, asked); err != nil {
+		return httpAnswer{}, err
+	}
+	answer := httpAnswer{data: c.program.last.Value, to: about}
+	c.system.failure.note(c.system.hideSecrets(&r.step, answer))
+	return answer, nil
+}

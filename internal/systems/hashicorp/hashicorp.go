@@ -1,0 +1,59 @@
+// Package hashicorp tests the Raft library hashicorp/raft.
+package hashicorp
+
+import (
+	_ "embed"
+	"regexp"
+	"slices"
+
+	"golang.org/x/mod/semver"
+
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/systems/library"
+	"github.com/capsize-raft/capsize/systems"
+)
+
+//go:embed system.yaml
+var file []byte
+
+// Library is hashicorp/raft with the key-value store of node/.
+var Library = library.Library{
+	Name: "hashicorp-raft", Module: "github.com/hashicorp/raft", Node: "systems/hashicorp/node", File: file,
+	Release: "v1.8.0", ReleaseOf: releaseOf, Companions: companions,
+	Habits: library.Habits{
+		"reads":               {"log", "barrier", "verify"},
+		"log-cache":           {"0", "8", "512"},
+		"monotonic-log":       {"false", "false", "true"},
+		"grouped-apply":       {"false", "false", "true"},
+		"unindexed-changes":   {"false", "true"},
+		"untargeted-transfer": {"false", "false", "true"},
+		"from-backup":         append(slices.Repeat([]string{"false"}, 7), "true"), // the hooks end at a restore
+		"message-fault": library.MessageFaults("AppendEntries", "AppendEntriesResponse", "Heartbeat",
+			"HeartbeatResponse", "InstallSnapshot", "InstallSnapshotResponse", "RequestVote", "RequestVoteResponse",
+			"RequestPreVote", "RequestPreVoteResponse", "TimeoutNow"),
+	},
+	SingleChanges: true, Demotes: true,
+	WithoutLeaderLine: regexp.MustCompile(`^v1\.([0-2]\.\d+|3\.\d)$`), // the term is in the line since v1.3.10
+}
+
+// releaseOf recognizes a working copy from before v1.8.0 by its go-metrics, from which it may import a package that
+// later versions lack.
+func releaseOf(dir string) string {
+	if semver.Compare(workcopy.Required(dir, "github.com/hashicorp/go-metrics"), "v0.7.0") < 0 {
+		return "v1.7.3"
+	}
+	return ""
+}
+
+// companions keeps the log store with which the bugs of earlier releases were found. The next one requires v1.6.0.
+func companions(release string) []string {
+	if semver.Compare(release, "v1.8.0") < 0 {
+		return []string{"github.com/hashicorp/raft-boltdb/v2@v2.2.2"}
+	}
+	return nil
+}
+
+// Simulated is the [systems.Simulated] of [Library].
+func Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	return Library.Simulated(setup)
+}

@@ -1,0 +1,45 @@
+package hashicorp
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/instrument/edit"
+)
+
+// The modules of the default release fit neither: v1.7.3 imports a package that its go-metrics lacks, and its log store
+// would raise v1.3.4 to a later release.
+func TestAnEarlierReleaseOrItsWorkingCopyGetsModulesThatFitIt(t *testing.T) {
+	testenv.Slow(t)
+	root, err := filepath.Abs("../../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	workingCopy := t.TempDir()
+	if err := os.CopyFS(workingCopy, os.DirFS(edit.Download(t.Context(), Library.Module, "v1.7.3", ""))); err != nil {
+		t.Fatal(err)
+	}
+	for version, want := range map[string]string{"v1.3.4": "v1.3.4", "v1.7.3": "v1.7.3", workingCopy: "v1.7.3 => "} {
+		source, err := Library.Source(t.Context(), root, version)
+		if err != nil {
+			t.Fatal(err)
+		}
+		list := exec.CommandContext(t.Context(), "go", "list", "-modfile="+source.ModFile, "-deps", "-f={{.Module}}")
+		list.Dir = source.Dir
+		out, err := list.CombinedOutput()
+		if err != nil || !strings.Contains(string(out), Library.Module+" "+want) {
+			t.Errorf("%s: %v\n%s", version, err, out)
+		}
+	}
+}
+
+func TestTheDefaultReleaseIsTheSameProgramIfAPlanNamesIt(t *testing.T) {
+	named, err := Library.Source(t.Context(), "../../..", Library.Release)
+	if err != nil || named.ModFile != "" || named.Tags != "" {
+		t.Errorf("the source is %+v: %v", named, err)
+	}
+}
