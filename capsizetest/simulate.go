@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
@@ -37,8 +37,8 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 	}
 	defer virtual.EndSimulators()
 	limit := cmp.Or(budget, time.Minute)
-	search := hunt.Exploration{Plan: plan, Budget: limit, TriesAllRules: budget == 0, Shrink: limit, Out: t.Output()}
-	result, err := hunt.Explore(t.Context(), search)
+	options := search.Options{Plan: plan, Budget: limit, TriesAllRules: budget == 0, Shrink: limit, Out: t.Output()}
+	result, err := search.Run(t.Context(), options)
 	var text strings.Builder
 	if err == nil {
 		err = result.WriteText(&text, false)

@@ -1,36 +1,103 @@
-// Package checkers decides whether the properties of a system held in a finished run. A checker reads the run's
-// history, traces and logs, never a live cluster, and returns valid, invalid or unknown with evidence. It has a budget,
-// and returns unknown with the reason if that is exceeded. Evidence is data, which package reports shows.
+// Package checkers has what all checkers share: the [Run] that they read, the [Result] that they return, and the
+// [Finding] and the [Evidence] in that result. A checker reads the history, traces and logs of a finished run, never a
+// live cluster, and returns valid, invalid or unknown with evidence. It has a budget, and returns unknown with the
+// reason if that is exceeded. Evidence is data, which package reports shows.
 //
 // To write a checker, implement [Checker]. It reads a [Run] and returns a [Result], to which [Result.WithFindings] adds
 // one [Finding] for each violation. A [Table] is the simplest [Evidence]. The checker of a workload can build its whole
-// result with [Findings]. [JudgeAll] runs checkers, and applies the table of excuses to their findings.
+// result with [Findings].
 //
-// The code of the built-in checkers is in checkers/internal. To see the fields of one of them, or of its evidence,
-// follow the link in its declaration.
+// A checker reports what it has found, and excuses nothing. Capsize then applies one table of excuses to the findings
+// of all checkers. That table and the built-in checkers are in internal/checkers.
 package checkers
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
 // Verdict is the decision of a checker. Its values are ordered by severity: see [Worse].
-type Verdict = check.Verdict
+type Verdict string
 
 const (
 	// Valid means that the property held.
-	Valid = check.Valid
+	Valid Verdict = "valid"
 	// Unknown means that the checker could not decide, or that nothing was tested.
-	Unknown = check.Unknown
+	Unknown Verdict = "unknown"
 	// Invalid means that the property was violated, with evidence.
-	Invalid = check.Invalid
+	Invalid Verdict = "invalid"
 )
 
 // Worse returns the more severe of two verdicts: invalid before unknown before valid.
-func Worse(a, b Verdict) Verdict { return check.Worse(a, b) }
+func Worse(a, b Verdict) Verdict {
+	for _, v := range []Verdict{Invalid, Unknown} {
+		if a == v || b == v {
+			return v
+		}
+	}
+	return Valid
+}
+
+// Run is the input of every checker: a finished run, read from its directory.
+type Run struct {
+	Nodes   []string
+	History []histories.Event
+	// Traces has the path of each node's trace, which package tracefile reads. A node without a trace is absent.
+	Traces map[string]string
+	// Logs has the path of the output of each node that has one.
+	Logs map[string]string
+	// Messages has the path of each node's record of its messages, which package internal/histories/messages reads.
+	Messages map[string]string
+	// Assertions has the paths of the files that an SDK of Antithesis wrote, one for each start of a node's process.
+	Assertions map[string][]string
+	// Started is when the run began, or zero if that is unknown.
+	Started time.Time
+	// Unfinished is true if the checker was killed. The nodes may have been running when their traces were copied.
+	Unfinished bool
+	// Breaches has the faults that have broken an assumption of Raft, in order of time.
+	Breaches []BrokenAssumption
+	// Traits is what the system file says about the behaviour of the nodes.
+	Traits traits.Declared
+	// Unobserved has the invariants for which the traces have too little, because hooks in the Raft library are lost.
+	Unobserved []invariants.Invariant
+	// Checksums is true if the system promises to detect damaged files and messages.
+	Checksums bool
+	// Faults has the effects of the faults by their names.
+	Faults histories.FaultEffects
+	// JoinErrors matches the log lines with which a correct node of this system may exit while it joins the cluster. It
+	// may be nil.
+	JoinErrors *regexp.Regexp
+	// Damaged has the files that have changed since the end of the run, by path.
+	Damaged map[string]Damage
+	// HistoryCut is true if the end of the history may be missing, and with it faults that explain a violation.
+	HistoryCut bool
+	// Known reports whether the user knows a finding, which is then no violation. It gets the Kind of a [Finding] that has
+	// one, and [Finding.KnownText]. If it is nil, no finding is known.
+	Known func(kind, text string) bool
+	// Occurrences are known findings too, but each only for a part of the run.
+	Occurrences []known.Occurrence
+	// Groups is the number of Raft groups that the system has declared. It is 0 if there is one, or if that is unknown.
+	Groups int
+	// Virtual is true if the run was simulated.
+	Virtual bool
+	// LinksUnused is true if no node connected to another over the links that partitions cut.
+	LinksUnused bool
+	// SetupFailed is true if every node that was started exited in the same way before the cluster had served.
+	SetupFailed bool
+	// Doubts are what else may explain a violation. The table of excuses has a row for each kind.
+	Doubts []doubts.Doubt
+	// RefutedByTraces names the checkers that infer from polls what the complete traces of the run show to be false.
+	RefutedByTraces []string
+}
 
 // Limits bound the resources of a checker, and name the directory of its pictures.
 type Limits struct {
@@ -50,7 +117,15 @@ type Limits struct {
 // MarkIncomplete returns a result whose checker looked only for some violations of its property. It changes only a
 // valid result, which becomes unknown unless the limits allow an incomplete check.
 func (l Limits) MarkIncomplete(result Result) Result {
-	return Result(check.Limits(l).MarkIncomplete(check.Result(result)))
+	if result.Verdict != Valid {
+		return result
+	}
+	result.Incomplete = true
+	if !l.AllowIncomplete {
+		result.Verdict = Unknown
+		result.Summary = "the check is incomplete: " + result.Summary
+	}
+	return result
 }
 
 // Checker decides one property.
@@ -84,65 +159,78 @@ type Orderer interface {
 	Orders(ctx context.Context, run *Run, yield func(Order) error) error
 }
 
-// Clock writes a time of a run in seconds since its start.
-func Clock(d time.Duration) string { return check.Clock(d) }
-
-// Class is the kind of promise that a [Finding] breaks. It decides which excuses can apply.
-type Class = check.Class
-
-const (
-	// ClassSafety means that a node gave a wrong answer, or had a wrong state.
-	ClassSafety = check.ClassSafety
-	// ClassLiveness means that something did not happen in time.
-	ClassLiveness = check.ClassLiveness
-	// ClassCrash means that a process exited, or logged a crash.
-	ClassCrash = check.ClassCrash
-)
-
-// Need names what a checker lacked in order to check everything that it can.
-type Need = check.Need
-
-const (
-	NeedTraces       = check.NeedTraces
-	NeedLeaders      = check.NeedLeaders
-	NeedStates       = check.NeedStates
-	NeedLogs         = check.NeedLogs
-	NeedRevisions    = check.NeedRevisions
-	NeedAssertions   = check.NeedAssertions
-	NeedServeLimit   = check.NeedServeLimit
-	NeedMoreClients  = check.NeedMoreClients
-	NeedLongerFaults = check.NeedLongerFaults
-	NeedStalledDisk  = check.NeedStalledDisk
-	NeedMoreWrites   = check.NeedMoreWrites
-	NeedErrors       = check.NeedErrors
-	NeedIndexes      = check.NeedIndexes
-	NeedSnapshots    = check.NeedSnapshots
-	NeedLease        = check.NeedLease
-	NeedReads        = check.NeedReads
-)
-
-// NotChecked is the prefix of the summary of a checker without input from the system.
-const NotChecked = check.NotChecked
-
-// Stall is a period in which some nodes did not serve.
-type Stall = check.Stall
-
-// Reported returns the complete findings that make some results invalid. The first finding of each result is the one
-// that names it. The results may be from a saved run of any release. run may be nil if the times do not matter.
-func Reported(run *Run, results ...Result) (all []Finding) {
-	return check.Reported(run, internalResults(results)...)
+// Result is what one checker found. Its JSON has the evidence, too, under the key that the evidence names.
+type Result struct {
+	Checker string  `json:"checker"`
+	Verdict Verdict `json:"verdict"`
+	// Summary is one sentence that begins with the answer.
+	Summary string        `json:"summary"`
+	Took    time.Duration `json:"took"`
+	// Title names a violation in a few words, without text of the system: "Diverged replica on n2". The built-in types of
+	// evidence name their findings, so only a checker with a [Table] or a type of its own needs to set it.
+	Title string `json:"title,omitempty"`
+	// Group is the Raft group that the summary and the evidence are about, if the system has several.
+	Group string `json:"group,omitempty"`
+	// Skip is set if the checker had no input, so that its verdict valid says nothing: see [Result.Skipped].
+	Skip bool `json:"skipped,omitempty"`
+	// Needs is what would enable the check. It is also set if the checker could only check a part of its property.
+	Needs Need `json:"needs,omitempty"`
+	// Advice words Needs for a user without a system file, if the usual words do not suit one. See [Result.Needed].
+	Advice string `json:"advice,omitempty"`
+	// Incomplete is set if the checker found none of the anomalies that it knows, but has not proven the promised model.
+	// That is as much as Elle's cycle search shows, so the verdict is unknown unless [Limits.AllowIncomplete] is set.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// Unfinished is set if a limit or an interruption ended the check before it had decided. The result then does not
+	// contradict a violation that another check of the same history has found.
+	Unfinished bool `json:"unfinished,omitempty"`
+	// Beyond names the faults that excuse the violation, because they break an assumption of Raft.
+	// If it is not empty, the run is unknown instead of invalid.
+	Beyond string `json:"beyond,omitempty"`
+	// Defect describes a bug of the checker itself: it has panicked, or an independent method accepts operations
+	// that it rejected. The verdict is unknown then, and the run counts as a failure of the harness.
+	Defect string `json:"defect,omitempty"`
+	// Timed is set if the checker demands that something happens in time, so that an overloaded machine can cause its
+	// violation. A checker says so with a method Timed() bool. It is not set if a wrong answer or a crash counts.
+	Timed bool `json:"timed,omitempty"`
+	// Found is a pointer so that results can be compared. Use [Result.Findings] and [Result.WithFindings].
+	Found *[]Finding `json:"typedFindings,omitempty"`
+	// Evidence may be nil.
+	Evidence Evidence `json:"-"`
 }
 
-// The values of [Excuse].Rule on which other packages act.
-const (
-	// RuleKnown means that the user has listed the finding.
-	RuleKnown = check.RuleKnown
-	// RuleKnownOutage means that a known crash keeps a node from running.
-	RuleKnownOutage = check.RuleKnownOutage
-	// RuleKnownEnd means that the cause of a known bug has ended the test.
-	RuleKnownEnd = check.RuleKnownEnd
-	// RuleEndedLease means that a fault can have ended the lease of a lock.
-	RuleEndedLease = check.RuleEndedLease
-	// RuleOverload means that the machine was overloaded.
-	RuleOverload = check.RuleOverload
-)
+// EffectiveVerdict returns the verdict that the result contributes to the run. That is its own verdict, except that a
+// violation which the faults in Beyond excuse counts as unknown.
+func (r Result) EffectiveVerdict() Verdict {
+	if r.Verdict == Invalid && r.Beyond != "" {
+		return Unknown
+	}
+	return r.Verdict
+}
+
+// AndMore returns the end of a summary that describes only the first finding, or nothing if there are no others.
+func AndMore(others int, noun string) string {
+	if others <= 0 {
+		return ""
+	}
+	return " (and " + words.Plural(others, "more "+noun) + ")"
+}
+
+// Clock writes a time of a run in seconds since its start.
+func Clock(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
+
+// InGroup returns the beginning of a summary about a group.
+func InGroup(group string) string {
+	if group == "" {
+		return ""
+	}
+	return fmt.Sprintf("in group %.80s: ", group)
+}
+
+// Seconds writes a duration in tenths of a second.
+func Seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+
+// SecondsAtMost is like [Seconds], but rounds up, so that the result is an upper bound.
+func SecondsAtMost(d time.Duration) string {
+	const step = 100 * time.Millisecond
+	return Seconds((d + step - 1).Truncate(step))
+}

@@ -1,247 +1,365 @@
 package checkers
 
 import (
+	"cmp"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
-// BrokenAssumption is a fault that violates an assumption of Raft: a node has lost persisted data, or reads data that
-// was never written. From then on a correct system may violate its guarantees.
-type BrokenAssumption = check.BrokenAssumption
-
-// Breach is the former name of [BrokenAssumption].
-//
-// Deprecated: use [BrokenAssumption].
-type Breach = BrokenAssumption
-
-// Conflicts returns the conflicts between operations that some results have.
-func Conflicts(results ...Result) (all []Violation) {
-	return check.Conflicts(internalResults(results)...)
+// LinearizabilityEvidence is the evidence of the linearizability checker.
+type LinearizabilityEvidence struct {
+	// Keys counts the keys of the checked operations.
+	Keys int `json:"keys"`
+	// Operations counts the checked operations of all keys.
+	Operations int `json:"operations"`
+	// Failed counts further operations, which definitely had no effect and so need no check.
+	Failed int `json:"failed,omitempty"`
+	// Methods counts the keys by the method that decided them, such as "unique values".
+	Methods   map[string]int `json:"methods,omitempty"`
+	Undecided []Undecided    `json:"undecided,omitempty"`
+	// Violations has one entry for each key with a violation, the earliest first.
+	Violations []Violation `json:"violations,omitempty"`
+	// Confirmed counts the linearizable registers for which Porcupine has found an order too. ConfirmedBeginnings counts
+	// further ones that are so long that it has checked only their first operations.
+	Confirmed           int `json:"confirmed,omitempty"`
+	ConfirmedBeginnings int `json:"confirmed_beginnings,omitempty"`
+	// Satisfied and Violated are the consistency models that the history satisfies, and those that it violates, whichever
+	// was required.
+	Satisfied []string `json:"satisfied,omitempty"`
+	Violated  []string `json:"violated,omitempty"`
 }
 
-// CommonName returns the common name of one of Adya's phenomena, such as "a write skew", or "" if it has none.
-func CommonName(phenomenon string) string { return check.CommonName(phenomenon) }
-
-// LinearizabilityEvidence is the evidence of the linearizability checker.
-type LinearizabilityEvidence = check.LinearizabilityEvidence
-
 // Undecided is a key whose history could not be decided.
-type Undecided = check.Undecided
+type Undecided struct {
+	Key        string `json:"key"`
+	Operations int    `json:"operations"`
+	// Reason is the exceeded budget.
+	Reason string `json:"reason"`
+}
+
+// Violation is a key whose history is not linearizable, or another conflict between operations.
+type Violation struct {
+	// Kind is empty if the key is not linearizable, and otherwise names the conflict.
+	Kind string `json:"kind,omitempty"`
+	Key  string `json:"key"`
+	// Explanation is a sentence for people.
+	Explanation string `json:"explanation"`
+	// At is when the first operation that cannot be explained returned.
+	At time.Duration `json:"at"`
+	// Core is a small set of conflicting operations.
+	Core []histories.Operation `json:"core"`
+	// Order is the cycle of precedences that causes the conflict. It is empty if that is unknown.
+	Order []Precedence `json:"order,omitempty"`
+	// Around has the key's operations around the violation, in order of Call.
+	Around []histories.Operation `json:"around"`
+	// Picture names the file in the run directory that has Porcupine's visualisation.
+	Picture string `json:"picture,omitempty"`
+	// Method names the method by which the key was decided.
+	Method string `json:"method,omitempty"`
+	// Verified is the result of an independent method for the core.
+	Verified  string     `json:"verified,omitempty"`
+	Situation *Situation `json:"situation,omitempty"`
+	// Anomaly is empty if the history proves none of the anomalies.
+	Anomaly Anomaly `json:"anomaly,omitempty"`
+	// Subject is the index in Core of the operation that the anomaly is about, such as the stale read or the lost write.
+	// If it is nil, that is the operation that returned at At.
+	Subject *int `json:"subject,omitempty"`
+	// Lacking has, for a [DivergedReplica], the last read of each node that still returned the older value. The node of
+	// the stale read in Core need not be among them, because it may have caught up.
+	Lacking []histories.Operation `json:"lacking,omitempty"`
+}
 
 // Anomaly is what the proof of a [Violation] shows.
-type Anomaly = check.Anomaly
+type Anomaly string
 
 // The anomalies of histories that are not linearizable.
 const (
 	// StaleRead means that an operation observed a value that had been overwritten.
-	StaleRead = check.StaleRead
+	StaleRead Anomaly = "stale-read"
 	// LostWrite means that every node returned the older value, also after a wait.
-	LostWrite = check.LostWrite
+	LostWrite Anomaly = "lost-write"
 	// DivergedReplica means that nodes returned different values, also after a wait.
-	DivergedReplica = check.DivergedReplica
+	DivergedReplica Anomaly = "diverged-replica"
 	// AppliedTwice means that revisions or a repeated element prove that a write took effect twice.
-	AppliedTwice = check.AppliedTwice
+	AppliedTwice Anomaly = "applied-twice"
 	// AbortedRead means that an operation observed a write that definitely failed.
-	AbortedRead = check.AbortedRead
+	AbortedRead Anomaly = "aborted-read"
 	// UnwrittenValue means that an operation observed a value that was not written, or not yet.
-	UnwrittenValue = check.UnwrittenValue
+	UnwrittenValue Anomaly = "unwritten-value"
 	// RefusedApplied means that a refused compare-and-swap found the value that it was to write.
-	RefusedApplied = check.RefusedApplied
+	RefusedApplied Anomaly = "refused-applied"
 	// DoubleSwap means that two compare-and-swaps replaced the same value.
-	DoubleSwap = check.DoubleSwap
+	DoubleSwap Anomaly = "double-swap"
 	// OppositeOrders means that clients observed two writes in opposite orders.
-	OppositeOrders = check.OppositeOrders
+	OppositeOrders Anomaly = "opposite-orders"
 	// WrongRevision means that the revision of a write is not after that of an earlier operation.
-	WrongRevision = check.WrongRevision
+	WrongRevision Anomaly = "wrong-revision"
 	// LostUpdate means that an addition to a counter ignored an earlier one.
-	LostUpdate = check.LostUpdate
+	LostUpdate Anomaly = "lost-update"
 	// MissingElement means that a collection lacked an element that had been added.
-	MissingElement = check.MissingElement
+	MissingElement Anomaly = "missing-element"
 	// RepeatedDequeue means that a queue returned an element twice.
-	RepeatedDequeue = check.RepeatedDequeue
+	RepeatedDequeue Anomaly = "repeated-dequeue"
 	// WrongOrder means that a collection had its elements in an impossible order.
-	WrongOrder = check.WrongOrder
+	WrongOrder Anomaly = "wrong-order"
 	// LockOverlap means that two processes held a lock at the same time.
-	LockOverlap = check.LockOverlap
+	LockOverlap Anomaly = "lock-overlap"
 )
 
+// Precedence is a reason why one operation must have taken effect before another.
+type Precedence struct {
+	// From and To are indexes in Violation.Core.
+	From int            `json:"from"`
+	To   int            `json:"to"`
+	Kind PrecedenceKind `json:"kind"`
+	Key  string         `json:"key,omitempty"`
+	// Values has the values that it rests on.
+	Values string `json:"values,omitempty"`
+	// Why is a sentence for people.
+	Why string `json:"why"`
+	// Contradicts is true if this precedence contradicts the others.
+	Contradicts bool `json:"contradicts,omitempty"`
+}
+
 // PrecedenceKind is the reason of a [Precedence]. The names of dependencies are Adya's.
-type PrecedenceKind = check.PrecedenceKind
+type PrecedenceKind string
 
 const (
 	// ByRealTime means that From returned before To started.
-	ByRealTime = check.ByRealTime
+	ByRealTime PrecedenceKind = "realtime"
 	// ByProcess means that both are of one process.
-	ByProcess = check.ByProcess
+	ByProcess PrecedenceKind = "process"
 	// WriteRead means that To read the write of From.
-	WriteRead = check.WriteRead
+	WriteRead PrecedenceKind = "wr"
 	// WriteWrite means that To overwrote the write of From.
-	WriteWrite = check.WriteWrite
+	WriteWrite PrecedenceKind = "ww"
 	// ReadWrite means that To overwrote the value that From read.
-	ReadWrite = check.ReadWrite
+	ReadWrite PrecedenceKind = "rw"
 	// ByRevision means that From has the lower revision.
-	ByRevision = check.ByRevision
+	ByRevision PrecedenceKind = "revision"
 )
 
 // LeadersEvidence is the evidence of the checker one-leader-a-term.
-type LeadersEvidence = check.LeadersEvidence
+type LeadersEvidence struct {
+	// Sources names what was read, such as "trace of n1" or "status polls".
+	Sources []string `json:"sources"`
+	// Terms has the leaders in the order of their terms.
+	Terms     []Leadership     `json:"terms"`
+	Conflicts []LeaderConflict `json:"conflicts,omitempty"`
+}
 
 // Leadership is one node's claim to lead a term.
-type Leadership = check.Leadership
+type Leadership struct {
+	Term uint64 `json:"term"`
+	Node string `json:"node"`
+	// Source says where the claim was seen, with the number of the line if that is a trace.
+	Source string `json:"source"`
+	Group  string `json:"group,omitempty"`
+}
 
 // LeaderConflict is a term with two leaders, a violation of election safety (Raft paper, figure 3).
-type LeaderConflict = check.LeaderConflict
+type LeaderConflict struct {
+	Term   uint64       `json:"term"`
+	Claims []Leadership `json:"claims"`
+	Group  string       `json:"group,omitempty"`
+	// Generation is the generation of the cluster, which [histories.Status] explains.
+	Generation uint64 `json:"generation,omitempty"`
+}
+
+// IsClaim reports whether a status claims the leadership of the conflict's term.
+func (c LeaderConflict) IsClaim(status *histories.Status) bool {
+	return status != nil && status.Role == "leader" && status.Term == c.Term && status.Generation == c.Generation
+}
 
 // InvariantsEvidence is the evidence of the check of Raft's invariants.
-type InvariantsEvidence = check.InvariantsEvidence
+type InvariantsEvidence struct {
+	// Nodes has the nodes whose traces were read.
+	Nodes []string `json:"nodes"`
+	// Untraced has the nodes without a trace.
+	Untraced []string `json:"untraced,omitempty"`
+	Events   uint64   `json:"events"`
+	// NotTested has the invariants that no event of the traces could violate.
+	NotTested []invariants.Invariant `json:"notTested,omitempty"`
+	Report    invariants.Report      `json:"report"`
+	// Unsupported are not checked, since the format of the traces has too little for them.
+	Unsupported []invariants.Invariant `json:"unsupported,omitempty"`
+}
 
 // LivenessEvidence has the first answers of the nodes after the last heal.
-type LivenessEvidence = check.LivenessEvidence
+type LivenessEvidence struct {
+	// HealedAt is when everything was healed.
+	HealedAt time.Duration `json:"healedAt"`
+	// Bound is the time limit for the first answer.
+	Bound time.Duration `json:"bound"`
+	// Answered has the time of each node's first successful answer after HealedAt.
+	Answered map[string]time.Duration `json:"answered"`
+	Silent   []string                 `json:"silent,omitempty"`
+}
 
 // ExitsEvidence has the exits of processes that the nemesis did not end.
-type ExitsEvidence = check.ExitsEvidence
+type ExitsEvidence struct {
+	// Ends has the exits in order of time.
+	Ends []ProcessEnd `json:"ends,omitempty"`
+}
 
 // ProcessEnd is an exit of a node's process.
-type ProcessEnd = check.ProcessEnd
+type ProcessEnd struct {
+	Node string        `json:"node"`
+	Time time.Duration `json:"time"`
+	// Text is the exit status, and the last lines of the log.
+	Text string `json:"text"`
+	// Excused is why it is no evidence against the system.
+	Excused string `json:"excused,omitempty"`
+	// Exit is nil if the process has no status, as in a simulation.
+	Exit *histories.Exit `json:"exit,omitempty"`
+	// Known is true if it is excused as a known finding.
+	Known bool `json:"known,omitempty"`
+}
 
 // FaultsEvidence counts the faults that took effect and were healed.
-type FaultsEvidence = check.FaultsEvidence
+type FaultsEvidence struct {
+	Planned int `json:"planned"`
+	Landed  int `json:"landed"`
+	Healed  int `json:"healed"`
+	// Skipped counts the steps of a random schedule that other active faults kept from taking effect.
+	Skipped int `json:"skipped,omitempty"`
+	// Late counts the steps of a random schedule that did not begin before the end of the run.
+	Late int `json:"late,omitempty"`
+	// OnLeader counts the faults on the current leader.
+	OnLeader int `json:"onLeader"`
+	// ByName counts the faults that took effect by their names.
+	ByName   map[string]int `json:"byName"`
+	Problems []string       `json:"problems,omitempty"`
+	// Escaped counts the faults during which a node answered although it was supposed to be down or paused.
+	Escaped int `json:"escaped,omitempty"`
+	// Bypassed counts the faults on links that no node has used.
+	Bypassed int `json:"bypassed,omitempty"`
+	// LeaderUnknown is true if the system does not report its leader, so that OnLeader has no meaning.
+	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
+}
 
 // CoverageEvidence measures the faults of a run.
-type CoverageEvidence = check.CoverageEvidence
+type CoverageEvidence struct {
+	// Faults has an entry for each name, in the order in which the faults first took effect.
+	Faults []FaultCoverage `json:"faults,omitempty"`
+	// Missed describes the demands that were not met.
+	Missed []string `json:"missed,omitempty"`
+	// Beyond names the faults that violate an assumption of Raft, with the assumption: a correct system may not survive
+	// them.
+	Beyond []string `json:"beyond,omitempty"`
+	// LeaderUnknown is true if the system does not report its leader, so that the counts about it have no meaning.
+	LeaderUnknown bool `json:"leaderUnknown,omitempty"`
+}
 
 // FaultCoverage measures the faults of one name.
-type FaultCoverage = check.FaultCoverage
+type FaultCoverage struct {
+	Name   string `json:"name"`
+	Landed int    `json:"landed"`
+	// OnLeader counts the faults that had the leader among their targets.
+	OnLeader         int `json:"onLeader"`
+	LeaderInMinority int `json:"leaderInMinority,omitempty"`
+	LeaderInMajority int `json:"leaderInMajority,omitempty"`
+	// InForce is the total time for which the faults were active.
+	InForce time.Duration `json:"inForce"`
+	// InFlight counts the operations that were in flight when the faults took effect.
+	InFlight int `json:"inFlight"`
+	// During counts the operations that were in flight at any time during the faults.
+	During int `json:"during"`
+	// Label has the names by which the user has asked for the faults. It is empty if Name is enough.
+	Label string `json:"label,omitempty"`
+}
+
+// Title returns the name of the faults for people.
+func (f FaultCoverage) Title() string { return cmp.Or(f.Label, histories.FaultTitle(f.Name)) }
 
 // Statistics counts the clients' operations.
-type Statistics = check.Statistics
+type Statistics struct {
+	// Operations has the counts by the field F of the operations. The key "" stands for all of them.
+	Operations map[string]Counts `json:"operations"`
+	// MinimumOK is the number of successful operations below which the run is unknown.
+	MinimumOK int `json:"minimumOK"`
+	// Phases has the rates before, during and after the faults.
+	Phases []PhaseRate `json:"phases"`
+	Under  []FaultRate `json:"under,omitempty"`
+	// CalmOK counts the successful operations that lie wholly before or between the faults, and CalmP99 is the 99th
+	// percentile of their latencies.
+	CalmOK  int           `json:"calmOK,omitempty"`
+	CalmP99 time.Duration `json:"calmP99,omitempty"`
+}
 
 // FaultRate has the performance while faults of one name were active, perhaps together with others.
-type FaultRate = check.FaultRate
+type FaultRate struct {
+	Fault string `json:"fault"`
+	// For is the time in which any of these faults was active.
+	For time.Duration `json:"for"`
+	// OK counts the operations that succeeded in that time.
+	OK     int     `json:"ok"`
+	PerSec float64 `json:"perSec"`
+	// P50 and P99 are quantiles of their latencies.
+	P50 time.Duration `json:"p50"`
+	P99 time.Duration `json:"p99"`
+	// Failed counts the operations of that time that failed or have no result, so that the quantiles lack them. A false
+	// condition is no failure.
+	Failed int `json:"failed,omitempty"`
+}
 
 // Counts has the outcomes of one kind of operation, and the latencies of the ok ones.
-type Counts = check.Counts
+type Counts struct {
+	OK   int `json:"ok"`
+	Fail int `json:"fail"`
+	// Refused counts the operations among Fail whose condition was false, as in a compare-and-swap.
+	Refused int           `json:"refused,omitempty"`
+	Info    int           `json:"info"`
+	P50     time.Duration `json:"p50"`
+	P90     time.Duration `json:"p90"`
+	P99     time.Duration `json:"p99"`
+	Max     time.Duration `json:"max"`
+}
 
 // PhaseRate is the rate of ok operations in a part of the run.
-type PhaseRate = check.PhaseRate
-
-// FindingsEvidence has counts, and violations with their operations.
-type FindingsEvidence = check.FindingsEvidence
-
-// Delays are quantiles of a duration.
-type Delays = check.Delays
-
-// On returns the node of an operation as " on n1", or "" if the history does not name the nodes.
-func On(op histories.Operation) string { return check.On(op) }
-
-// NodeOf returns the node of an operation; "a node" where a history does not name the nodes.
-func NodeOf(op histories.Operation) string { return check.NodeOf(op) }
-
-// Loss is a part of a node's host that the harness lost: the host, the agent, a disk layer. Exits and missing answers
-// of the node after Since are no evidence against the system. A wrong answer still is.
-type Loss = check.Loss
-
-// Losses returns the losses of a run, the earliest of each node, in order of time.
-func Losses(events []histories.Event) []Loss { return check.Losses(events) }
-
-// Measurements is what the checkers of a run have counted, apart from their findings. A field is empty if no checker
-// has measured it.
-type Measurements = check.Measurements
-
-// MeasurementsOf returns the measurements in the results of one run. If two results have the same, the first counts.
-func MeasurementsOf(results ...Result) (m Measurements) {
-	return check.MeasurementsOf(internalResults(results)...)
+type PhaseRate struct {
+	// Name is "before faults", "during faults" or "after faults".
+	Name   string        `json:"name"`
+	From   time.Duration `json:"from"`
+	To     time.Duration `json:"to"`
+	OK     int           `json:"ok"`
+	PerSec float64       `json:"perSec"`
 }
 
-// RegisterEvidence lets the reports of recorded runs show a type of evidence. It panics where the key is taken.
-func RegisterEvidence[T any, E interface {
-	*T
-	Evidence
-}]() {
-	check.RegisterEvidence[T, E]()
+// String summarizes the faults on one line.
+func (e *CoverageEvidence) String() string {
+	if len(e.Faults) == 0 {
+		return "no fault took effect"
+	}
+	parts := make([]string, len(e.Faults))
+	for i, f := range e.Faults {
+		onLeader := fmt.Sprintf("%d involving the leader as last seen", f.OnLeader)
+		if e.LeaderUnknown {
+			onLeader = "leader unknown"
+		}
+		parts[i] = fmt.Sprintf("%s %d× (%s, %s until its healing began, with %s)",
+			f.Title(), f.Landed,
+			onLeader, Seconds(f.InForce), words.Plural(f.During, "concurrent operation"))
+		if f.LeaderInMinority > 0 {
+			parts[i] = strings.TrimSuffix(parts[i], ")") +
+				fmt.Sprintf(", %d with the leader in a minority of all nodes)", f.LeaderInMinority)
+		}
+	}
+	if e.LeaderUnknown {
+		return strings.Join(parts, ", ") + "; no node reports the leader"
+	}
+	return strings.Join(parts, ", ")
 }
 
-// Find returns the first evidence of a type, such as *[Statistics], or nil if the results have none.
-func Find[E Evidence](results ...Result) E { return check.Find[E](internalResults(results)...) }
-
-// Situation has the faults and leaders at the time of a violation.
-type Situation = check.Situation
-
-// SituationOf returns the active faults and the reported leaders between two times.
-func SituationOf(run *Run, from, to time.Duration) *Situation {
-	return check.SituationOf(run, from, to)
+// OnLeaderText says how many faults hit the leader, or that this is unknown.
+func (e *FaultsEvidence) OnLeaderText() string {
+	if e.LeaderUnknown {
+		return "the leader is unknown"
+	}
+	return fmt.Sprintf("%d involving the leader as last seen", e.OnLeader)
 }
-
-// NodesOf returns the sorted nodes of some operations, or nil if one of them is unknown.
-func NodesOf(operations []histories.Operation) (nodes []string) {
-	return check.NodesOf(operations)
-}
-
-// WallClock converts the timestamps of nodes to times of the run, by the recorded offsets of their clocks.
-type WallClock = check.WallClock
-
-// AgreementEvidence has the reported states of the nodes.
-type AgreementEvidence = check.AgreementEvidence
-
-// NodeState is the reported state of a node, or the error of the request.
-type NodeState = check.NodeState
-
-// Difference is a part of the state that differs between nodes after the same change.
-type Difference = check.Difference
-
-// AvailabilityEvidence has the outages and recovery times.
-type AvailabilityEvidence = check.AvailabilityEvidence
-
-// Outage is a time in which clients sent operations and none succeeded.
-type Outage = check.Outage
-
-// Recovery is the time after a fault until an operation succeeded that was sent after it.
-type Recovery = check.Recovery
-
-// ClocksEvidence has the recorded offsets.
-type ClocksEvidence = check.ClocksEvidence
-
-// ClockPoint is a poll of a node's clock. Between two points the offset changed by less than the harness records, or
-// jumped just before the second.
-type ClockPoint = check.ClockPoint
-
-// Damage describes a file of a run that is no longer what the run recorded.
-type Damage = check.Damage
-
-// ErrorsEvidence has the errors by kind.
-type ErrorsEvidence = check.ErrorsEvidence
-
-// ErrorKind is a group of errors that differ only in names and numbers.
-type ErrorKind = check.ErrorKind
-
-// ExitText returns the text by which an exit is recognized as a known finding: its status, and its output from the line
-// that gives the reason. Earlier lines are left out, because they may be about something that the process has survived.
-// If no line reads like a reason, any of them may be it.
-func ExitText(exit *histories.Exit) string { return check.ExitText(exit) }
-
-// LogsEvidence has the forbidden lines in the nodes' logs.
-type LogsEvidence = check.LogsEvidence
-
-// LogLine is a forbidden line.
-type LogLine = check.LogLine
-
-// MessagesEvidence has the numbers of messages.
-type MessagesEvidence = check.MessagesEvidence
-
-// Premise is what a checker assumes when it concludes that a lease has not ended.
-type Premise = check.Premise
-
-const (
-	// SteadyClocks is the premise for a lease of a known length, which the nodes measure by their clocks.
-	SteadyClocks = check.SteadyClocks
-	// NoFaultYet is the premise for a lease or a session of which nothing is known.
-	NoFaultYet = check.NoFaultYet
-)
-
-// ServingEvidence has the times in which a quorum did not serve.
-type ServingEvidence = check.ServingEvidence
-
-// Silence is a time in which a quorum answered no operation.
-type Silence = check.Silence

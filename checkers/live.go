@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Live checks a run in progress. Its alarms are definite; without an alarm the checkers of the finished run decide.
@@ -42,7 +41,7 @@ func AlarmOf(run *Run, r *Result) (alarm Alarm, raised bool) {
 	case *InvariantsEvidence:
 		if v := e.Report.Violations[0]; len(v.Events) > 0 {
 			first := v.Events[0]
-			at = min(now, check.ClocksOf(run).Moment(first.Owner, time.Unix(0, first.Time), run.Started))
+			at = min(now, ClocksOf(run).Moment(first.Owner, time.Unix(0, first.Time), run.Started))
 		}
 	}
 	why, _, _ := strings.Cut(r.Summary, "\n") // The last lines of a process's log are left out.

@@ -1,76 +1,131 @@
 package checkers
 
 import (
-	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
-	"github.com/capsize-raft/capsize/internal/checkers/service"
 )
 
-// Liveness checks that the cluster recovers after everything is healed: each node must complete some operation with ok
-// within Bound. The clients' final reads go to every node, which must also answer one of them within Bound.
-//
-// The time of a node begins when everything is healed, but not before its first operation. The result is invalid only
-// for operations that were sent after the heal and pending for nearly all of Bound. It is unknown if the run ended
-// earlier, if a fault was not healed, or if the harness lost a host, which the other nodes may have needed. The time in
-// which a client of the node waited for the start of a client program does not count.
-//
-// A fault whose healing only the system has stalled counts as healed. The nodes on which a part of such a fault is left
-// are not judged, and must be a minority.
-type Liveness service.Liveness
-
-func (c *Liveness) Name() string { return (*service.Liveness)(c).Name() }
-
-func (c *Liveness) Check(ctx context.Context, run *Run) Result {
-	return Result((*service.Liveness)(c).Check(ctx, run))
+// AvailabilityEvidence has the outages and recovery times.
+type AvailabilityEvidence struct {
+	Bound time.Duration `json:"bound"`
+	// Share is the share of the clients' time without an outage.
+	Share float64 `json:"share"`
+	// WriteShare is that share if only writes count, because some systems answer reads without a leader. In a workload
+	// without writes it equals Share.
+	WriteShare float64 `json:"writeShare,omitempty"`
+	// Nodes has that share for the operations on each node.
+	Nodes      map[string]float64 `json:"nodes"`
+	Outages    []Outage           `json:"outages,omitempty"`
+	Recoveries []Recovery         `json:"recoveries,omitempty"`
 }
 
-func (c *Liveness) Timed() bool { return (*service.Liveness)(c).Timed() }
-
-// Probes returns the checkers for the [histories.Probed] events of a history, such as "writes-after-healing",
-// "membership" and "progress", each only if it has any. If the history has a demand that this build does not know, a
-// further checker names it, and is unknown.
-func Probes(events []histories.Event) []Checker {
-	return lists.Map(service.Probes(events), fromInternal)
+// Outage is a time in which clients sent operations and none succeeded.
+type Outage struct {
+	From time.Duration `json:"from"`
+	To   time.Duration `json:"to"`
+	// Faults has the faults that were active during the outage.
+	Faults []string `json:"faults,omitempty"`
 }
 
-// EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
-func EmergencyProbes(events []histories.Event) []Checker {
-	return lists.Map(service.EmergencyProbes(events), fromInternal)
+// Recovery is the time after a fault until a write succeeded that was sent after it. Reads count only in a workload
+// without writes, because some systems answer them without a leader.
+type Recovery struct {
+	// ID identifies the fault.
+	ID    int    `json:"id"`
+	Fault string `json:"fault"`
+	// Leader is true if the fault stopped or isolated a leader that no other active fault had taken.
+	Leader bool          `json:"leader,omitempty"`
+	Landed time.Duration `json:"landed"`
+	// AfterHit is measured from when the fault took effect. It is negative if no write succeeded.
+	AfterHit time.Duration `json:"afterHit"`
+	// Healed is when the fault was healed, or 0 if it was not.
+	Healed time.Duration `json:"healed,omitempty"`
+	// AfterAll is measured from when the fault was healed. It is negative if no write succeeded.
+	AfterAll time.Duration `json:"afterHeal,omitempty"`
+	// Drawn is the entry of --nemesis for which the fault was chosen. It is empty for a written step.
+	Drawn string `json:"drawn,omitempty"`
 }
 
-// probe is a checker of package service whose type is not exported.
-type probe struct{ check.Checker }
+// Title returns the name of the fault for people.
+func (r Recovery) Title() string { return histories.StepTitle(r.Fault, r.Drawn) }
 
-func (p probe) Check(ctx context.Context, run *Run) Result { return Result(p.Checker.Check(ctx, run)) }
-
-// timedProbe is a probe that has the optional method Timed.
-type timedProbe struct {
-	probe
-	timed
+// ErrorsEvidence has the errors by kind.
+type ErrorsEvidence struct {
+	// Kinds begins with the unexpected errors, and is then ordered by count.
+	Kinds []ErrorKind `json:"kinds,omitempty"`
+	// More counts the kinds that are not listed.
+	More int `json:"more,omitempty"`
 }
 
-func fromInternal(c check.Checker) Checker {
-	if t, isTimed := c.(timed); isTimed {
-		return timedProbe{probe{c}, t}
+// ErrorKind is a group of errors that differ only in names and numbers.
+type ErrorKind struct {
+	// Text is the first error of the kind.
+	Text       string        `json:"text"`
+	Count      int           `json:"count"`
+	Unexpected bool          `json:"unexpected,omitempty"`
+	First      time.Duration `json:"first"`
+	Last       time.Duration `json:"last"`
+	// Outcomes counts the outcomes "fail" and "info".
+	Outcomes map[string]int `json:"outcomes"`
+	// Example is the operation that got the first error.
+	Example histories.Operation `json:"example"`
+}
+
+// ServingEvidence has the times in which a quorum did not serve.
+type ServingEvidence struct {
+	Bound time.Duration `json:"bound"`
+	// Judged is the total time of quorums that lasted longer than Bound.
+	Judged time.Duration `json:"judged"`
+	// Longest is the longest time of one quorum.
+	Longest time.Duration `json:"longest"`
+	// Slowest is the longest time until a quorum served.
+	Slowest time.Duration `json:"slowest"`
+	Silent  []Silence     `json:"silent,omitempty"`
+}
+
+// Silence is a time in which a quorum answered no operation.
+type Silence struct {
+	Quorum []string `json:"quorum"`
+	// Since is when the quorum was there, and no other fault had an effect.
+	Since time.Duration `json:"since"`
+	// From is when clients sent the first operation without success.
+	From time.Duration `json:"from"`
+	// To is when the last of them failed.
+	To     time.Duration `json:"to"`
+	Failed int           `json:"failed"`
+	// Updates is true if only the updates failed.
+	Updates   bool       `json:"updates,omitempty"`
+	Situation *Situation `json:"situation"`
+	// Operations are the first that were sent after the bound.
+	Operations []histories.Operation `json:"operations"`
+}
+
+// JudgeServing returns the result that the evidence gives for a cluster with a number of nodes.
+func JudgeServing(e *ServingEvidence, nodes int) Result {
+	result := Result{Verdict: Valid, Evidence: e}
+	switch {
+	case len(e.Silent) > 0:
+		s := slices.MaxFunc(e.Silent, func(a, b Silence) int { return int(a.To - a.From - b.To + b.From) })
+		missing := "operation"
+		if s.Updates {
+			missing = "update"
+		}
+		result.Verdict = Invalid
+		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no %s succeeded for %s (%s to %s); "+
+			"the limit is %s", lists.And(s.Quorum), nodes, missing, Seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
+	case e.Judged > 0:
+		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", SecondsAtMost(e.Slowest),
+			e.Bound)
+	case e.Longest > e.Bound:
+		return Skipped(NeedMoreClients, "the clients did not ask every node of a connected quorum", e)
+	default:
+		return Skipped(NeedLongerFaults, fmt.Sprintf("while faults were active, no connected quorum stayed undisturbed "+
+			"for longer than the limit, %s (at most %s)", e.Bound,
+			SecondsAtMost(e.Longest)), e)
 	}
-	return probe{c}
+	return result
 }
-
-// QuorumServes checks that the cluster serves while faults last: wherever they leave a connected quorum of running
-// nodes, an operation must succeed within Bound. Bound begins anew with each fault that may cost another election.
-//
-// The result is invalid only for operations that were sent after Bound, when none had succeeded since its beginning,
-// and all nodes had been asked. A success on any node counts, since a client may have tried several. Once an update has
-// succeeded, the same is demanded of the updates alone, because a cluster that commits nothing can still answer reads.
-type QuorumServes service.QuorumServes
-
-func (c *QuorumServes) Name() string { return (*service.QuorumServes)(c).Name() }
-
-func (c *QuorumServes) Check(ctx context.Context, run *Run) Result {
-	return Result((*service.QuorumServes)(c).Check(ctx, run))
-}
-
-func (c *QuorumServes) Timed() bool { return (*service.QuorumServes)(c).Timed() }

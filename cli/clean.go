@@ -15,7 +15,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/local"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 func newClean() *cobra.Command {
@@ -78,9 +80,10 @@ func clean(cmd *cobra.Command, plan harness.Plan, force bool) error {
 		}
 		nothing, problems = nothing && len(removed) == 0, append(problems, err)
 	}
-	note(harness.CleanRuns(ctx, plan.Runs, force)) // first, since it waits for agents, which need their network
+	note(cleanup.Runs(ctx, plan.Runs, force)) // first, since it waits for agents, which need their network
 	note(local.Clean(force))
-	note(harness.CleanTemporary())
+	note(cleanup.Temporary())
+	note(virtual.CleanScratch())
 
 	containers, err := docker.Clean(ctx, docker.CleanOptions{Force: force})
 	asked := plan.Cluster == "docker" || os.Getenv("DOCKER_HOST") != "" || os.Getenv("DOCKER_CONTEXT") != ""

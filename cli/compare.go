@@ -13,6 +13,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/compare"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
@@ -120,11 +122,11 @@ func showComparison(cmd *cobra.Command, runs string, comparison *reports.Compari
 
 // rerunCommand returns the command line without some of its flags.
 func rerunCommand(cmd *cobra.Command, arguments []string, omit ...string) string {
-	words := append([]string{reports.Program(), cmd.Name()}, lists.Map(arguments, reports.ShellWord)...)
+	line := append([]string{self.Command(), cmd.Name()}, lists.Map(arguments, words.Shell)...)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if !slices.Contains(omit, f.Name) {
-			words = append(words, fmt.Sprintf("--%s=%s", f.Name, reports.ShellWord(strings.Trim(f.Value.String(), "[]"))))
+			line = append(line, fmt.Sprintf("--%s=%s", f.Name, words.Shell(strings.Trim(f.Value.String(), "[]"))))
 		}
 	})
-	return strings.Join(words, " ")
+	return strings.Join(line, " ")
 }

@@ -22,12 +22,11 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const envPrefix = "CAPSIZE"
@@ -138,7 +137,7 @@ func checkScheduleHas(plan *harness.Plan) error {
 	if plan.Schedule == "" {
 		return nil
 	}
-	written, err := nemesis.LoadSchedule(plan.Schedule)
+	written, err := schedule.Load(plan.Schedule)
 	if err != nil {
 		return &harness.UsageError{Key: "schedule", Value: plan.Schedule, Reason: err.Error()}
 	}
@@ -154,7 +153,7 @@ func checkScheduleHas(plan *harness.Plan) error {
 
 // checkPlatform refuses a command whose cluster this operating system cannot start, before anything is built.
 func checkPlatform(cmd *cobra.Command, cluster string) error {
-	command := append([]string{cmd.Root().Name()}, lists.Map(os.Args[1:], reports.ShellWord)...)
+	command := append([]string{cmd.Root().Name()}, lists.Map(os.Args[1:], words.Shell)...)
 	if refusal := platform.Refusal(runtime.GOOS, cluster, command); refusal != "" {
 		return &harness.UsageError{Reason: refusal}
 	}

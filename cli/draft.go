@@ -13,12 +13,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/commands/draft"
 	"github.com/capsize-raft/capsize/internal/commands/lab"
 	"github.com/capsize-raft/capsize/internal/systems/command"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const schemaLine = "# yaml-language-server: $schema=" + schemaFile
@@ -52,7 +52,7 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 	if drafted.Text == "" {
 		system.text = []byte(schemaLine + "\n" + example)
 		system.next = fmt.Sprintf("replace each FILL-IN(…), and try it on a running node with %s init %s --node HOST:PORT",
-			reports.Program(), reports.ShellWord(path))
+			self.Command(), words.Shell(path))
 	}
 	created := []projectFile{system}
 	for _, name := range slices.Sorted(maps.Keys(drafted.Templates)) {
@@ -85,7 +85,7 @@ func describeDraft(out io.Writer, path string, drafted *draft.Draft) {
 	}
 	if drafted.Text != "" {
 		fmt.Fprintf(out, "\nCheck the guesses, and then run: %s conform --system %s --nodes %d\n",
-			reports.Program(), reports.ShellWord(path), drafted.Nodes)
+			self.Command(), words.Shell(path), drafted.Nodes)
 	}
 }
 
@@ -97,13 +97,13 @@ func leadToLab(out io.Writer) (isOnlyLab bool) {
 		return false
 	}
 	fmt.Fprintf(out, "%s has the Raft of a lab of MIT's course 6.5840. Test it without a system file:\n\n  %s lab\n\n",
-		words.Printable(dir), reports.Program())
+		words.Printable(dir), self.Command())
 	drafted, err := draft.New(draft.Options{Path: defaultSystemFile})
 	isGoMod := func(source string) bool { return filepath.Base(source) == "go.mod" }
 	if err != nil || !lists.All(drafted.Sources, isGoMod) {
 		return false
 	}
-	fmt.Fprintf(out, "No file was created. If you have also written a server, run: %s init %s\n", reports.Program(),
+	fmt.Fprintf(out, "No file was created. If you have also written a server, run: %s init %s\n", self.Command(),
 		defaultSystemFile)
 	return true
 }

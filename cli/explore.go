@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -19,7 +18,7 @@ import (
 const maxShrink = 5 * time.Minute
 
 func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
-	var options hunt.Exploration
+	var options search.Options
 	workers := &workerOptions{pod: pod}
 	cmd := &cobra.Command{
 		Use:   "explore",
@@ -92,7 +91,7 @@ wrong usage.`,
 
 // explore runs a search, and shows its result.
 func explore(
-	cmd *cobra.Command, workers *workerOptions, options hunt.Exploration, notify func(*reports.Run),
+	cmd *cobra.Command, workers *workerOptions, options search.Options, notify func(*reports.Run),
 	status *harness.Status,
 ) error {
 	setProgress(cmd, &options)
@@ -117,7 +116,7 @@ func explore(
 }
 
 // setProgress chooses where a search prints its progress.
-func setProgress(cmd *cobra.Command, options *hunt.Exploration) {
+func setProgress(cmd *cobra.Command, options *search.Options) {
 	options.Out = progressTo(cmd, textOutput(cmd))
 	options.Terminal = isTerminal(options.Out)
 }
@@ -135,7 +134,7 @@ func showExploration(cmd *cobra.Command, result *reports.Exploration) error {
 }
 
 // runExploration runs a search here or on workers. With --dry-run it returns nil.
-func runExploration(cmd *cobra.Command, workers *workerOptions, o hunt.Exploration) (*reports.Exploration, error) {
+func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options) (*reports.Exploration, error) {
 	if workers.count == 0 {
 		o.Progress = func(tests, failures int) {
 			workers.pod.Report(jobs.Progress{Done: tests, Findings: failures})
@@ -144,7 +143,7 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o hunt.Explorati
 			// The night that has started this search reads the results so far. If it has ended, nobody needs them.
 			o.Interim = func(e *reports.Exploration) { _ = printJSON(cmd.OutOrStdout(), "the result so far", e) }
 		}
-		return hunt.Explore(cmd.Context(), o)
+		return search.Run(cmd.Context(), o)
 	}
 	changed, err := search.ReadChanges(cmd.Context(), o)
 	if err != nil {
@@ -159,7 +158,7 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o hunt.Explorati
 }
 
 // completeExploration validates the flags of explore, and adds the plan to the options.
-func completeExploration(cmd *cobra.Command, workers *workerOptions, o *hunt.Exploration) error {
+func completeExploration(cmd *cobra.Command, workers *workerOptions, o *search.Options) error {
 	shard, err := workers.part()
 	if err != nil {
 		return err
@@ -182,7 +181,7 @@ func completeExploration(cmd *cobra.Command, workers *workerOptions, o *hunt.Exp
 	return err
 }
 
-func validateExploration(o *hunt.Exploration) error {
+func validateExploration(o *search.Options) error {
 	switch {
 	case o.Budget <= 0:
 		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")

@@ -77,8 +77,8 @@ func faultList() string {
 	// A group in which every fault needs a schedule is no name for --nemesis, so its row has none.
 	drawn := schedule.Groups()
 	groupOf := func(about schedule.About) string {
-		if slices.Contains(drawn, about.GroupName()) {
-			return about.GroupName()
+		if slices.Contains(drawn, about.Group) {
+			return about.Group
 		}
 		return noGroup
 	}
@@ -110,7 +110,7 @@ func writeFault(out io.Writer, fault schedule.Fault) {
 	if len(about.Cards) == 0 {
 		random = ", never at random"
 	}
-	fmt.Fprintf(out, "%s  (group %s%s)\n    %s\n", about.Name, about.GroupName(), random, about.Meaning)
+	fmt.Fprintf(out, "%s  (group %s%s)\n    %s\n", about.Name, about.Group, random, about.Meaning)
 	for _, p := range about.Params {
 		writeParam(out, p)
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/draft"
-	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
@@ -112,8 +111,6 @@ func newInit(status *harness.Status) *cobra.Command {
 	f.StringVar(&system, "system", "", "the same as FILE")
 	f.StringVar(&version, "system-version", "",
 		"with --ci and a built-in system: directory of its source (default the root of the repository)")
-	f.StringVar(&system, "system-file", "", "")
-	hideFlags(cmd, plankey.SystemFile)
 	// It only fails for an unknown flag.
 	_ = cmd.RegisterFlagCompletionFunc("client",
 		cobra.FixedCompletions([]string{"python", "go"}, cobra.ShellCompDirectiveNoFileComp))

@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/systems/maelstrom"
@@ -230,7 +231,7 @@ func knownCommand(root *cobra.Command, args []string) error {
 }
 
 func version() string {
-	return fmt.Sprintf("Capsize %s, %s, %s/%s", harness.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	return fmt.Sprintf("Capsize %s, %s, %s/%s", self.Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }
 
 func newVersion() *cobra.Command {

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
 func newManual() *cobra.Command {
@@ -33,7 +34,7 @@ func writeManual(cmd *cobra.Command, dir string) error {
 	var page strings.Builder
 	name := pageName(cmd)
 	fmt.Fprintf(&page, ".TH %s 1 \"\" \"Capsize %s\"\n.SH NAME\n%s \\- %s\n.SH SYNOPSIS\n%s\n.SH DESCRIPTION\n",
-		roff(strings.ToUpper(name)), harness.Version(), roff(name), roff(cmd.Short), roff(cmd.UseLine()))
+		roff(strings.ToUpper(name)), self.Version(), roff(name), roff(cmd.Short), roff(cmd.UseLine()))
 	for paragraph := range strings.SplitSeq(cmp.Or(cmd.Long, cmd.Short+"."), "\n\n") {
 		if strings.HasPrefix(paragraph, " ") {
 			fmt.Fprintf(&page, ".PP\n.nf\n%s\n.fi\n", roff(paragraph))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"github.com/capsize-raft/capsize/internal/deploy"
 	"io"
 	"os"
 	"path/filepath"
@@ -18,8 +17,12 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -206,7 +209,7 @@ func readMatrix(args []string, system string) (*nightly.Matrix, error) {
 		matrix.AllowsUnusedWorkloads = true
 		return matrix, nil
 	}
-	root, err := harness.SourceRoot()
+	root, err := build.SourceRoot()
 	if err != nil {
 		return nil, fmt.Errorf("find Capsize's own matrix: %w", err)
 	}
@@ -314,20 +317,20 @@ func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags
 
 // rerunNightly returns the command line that repeats the nightly run.
 func rerunNightly(cmd *cobra.Command, flags nightFlags) string {
-	words := append([]string{reports.Program(), cmd.Name()}, lists.Map(cmd.Flags().Args(), reports.ShellWord)...)
+	line := append([]string{self.Command(), cmd.Name()}, lists.Map(cmd.Flags().Args(), words.Shell)...)
 	for _, pattern := range flags.only {
-		words = append(words, "--only='"+strings.ReplaceAll(pattern, "'", "")+"'")
+		line = append(line, "--only='"+strings.ReplaceAll(pattern, "'", "")+"'")
 	}
 	if flags.system != "" {
-		words = append(words, "--system="+reports.ShellWord(flags.system))
+		line = append(line, "--system="+words.Shell(flags.system))
 	}
 	if flags.search {
-		words = append(words, searchArguments(cmd, flags.plan)...)
+		line = append(line, searchArguments(cmd, flags.plan)...)
 	}
 	if flags.workers.shard != "" {
-		words = append(words, "--shard="+flags.workers.shard)
+		line = append(line, "--shard="+flags.workers.shard)
 	}
-	return strings.Join(append(words, "--seed="+strconv.FormatUint(flags.seedOf(), 10)), " ")
+	return strings.Join(append(line, "--seed="+strconv.FormatUint(flags.seedOf(), 10)), " ")
 }
 
 func listTests(out io.Writer, matrix *nightly.Matrix, flags nightFlags) error {

@@ -9,9 +9,9 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // addSearchFlags adds the flags of a run to plan, and shares with nightly those that it does not have yet. The command
@@ -75,7 +75,7 @@ func searchArguments(nightly, plan *cobra.Command) []string {
 		if list, isList := flag.Value.(pflag.SliceValue); isList {
 			value = strings.Join(mask.ReferInWords(list.GetSlice()), ",")
 		}
-		return "--" + flag.Name + "=" + reports.ShellWord(value)
+		return "--" + flag.Name + "=" + words.Shell(value)
 	})
 	if budget := nightly.Flag("budget"); budget.Changed {
 		words = append(words, "--budget="+budget.Value.String())

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/commands/mutants"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -138,7 +139,7 @@ func (f *powerFlags) measure(cmd *cobra.Command, names []string, status *harness
 
 // power returns the measurement that the flags describe.
 func (f *powerFlags) power(cmd *cobra.Command, names []string, line *progress.Line) (*mutants.Power, error) {
-	root, err := harness.SourceRoot()
+	root, err := build.SourceRoot()
 	if err != nil {
 		return nil, fmt.Errorf("build the mutants: %w", err)
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -21,7 +23,7 @@ type regressFlags struct {
 	corpus, save      string
 	repeat            int
 	verbose, controls bool
-	explore           hunt.Exploration // without a budget the plans of the bugs are run
+	explore           search.Options // without a budget the plans of the bugs are run
 }
 
 func newRegress(status *harness.Status) *cobra.Command {
@@ -120,7 +122,7 @@ func (r regressResults) printIfWanted(cmd *cobra.Command) error {
 
 func runKnownBugs(cmd *cobra.Command, names []string, flags regressFlags, status *harness.Status) error {
 	if flags.corpus == "" {
-		root, err := harness.SourceRoot()
+		root, err := build.SourceRoot()
 		if err != nil {
 			return fmt.Errorf("find ci/regress: %w; --corpus selects another directory", err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -46,7 +47,7 @@ func saveTest(cmd *cobra.Command, names []string, flags regressFlags) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "created %s: commit it, and run it with %s regress\n", dir, reports.Program())
+	fmt.Fprintf(cmd.OutOrStdout(), "created %s: commit it, and run it with %s regress\n", dir, self.Command())
 	if len(variables) > 0 {
 		fmt.Fprintf(cmd.OutOrStdout(), "secrets were left out: set %s for the test\n", strings.Join(variables, ", "))
 	}

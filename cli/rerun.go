@@ -10,11 +10,11 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -91,11 +91,11 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	wanted := repeat.VariantsOf(&r.plan, repeat.MaxTime)
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. The bug may still be there, so up to %d variants with other seeds and times "+
 		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.Count, r.plan.Seed)
-	options := hunt.Exploration{
+	options := search.Options{
 		Plan: r.plan, IsSet: func(string) bool { return true }, Near: true, Tests: wanted.Count, Budget: wanted.Budget,
 	}
 	setProgress(r.cmd, &options)
-	search, err := hunt.Explore(ctx, options)
+	search, err := search.Run(ctx, options)
 	if err != nil {
 		return nil, nil, fmt.Errorf("run variants of the test: %w", err)
 	}

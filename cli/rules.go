@@ -10,13 +10,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search"
 )
 
 func newRules(status *harness.Status) *cobra.Command {
-	var options hunt.Exploration
+	var options search.Options
 	var list bool
 	cmd := &cobra.Command{
 		Use:   "rules [RULE|TOPIC...]",
@@ -56,7 +56,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 			if len(names) == 0 { // all rules take minutes
 				mentionServe(cmd, options.Plan.Runs, cmp.Or(options.RulesBudget, time.Hour))
 			}
-			result, err := hunt.Rules(cmd.Context(), options, names...)
+			result, err := search.Rules(cmd.Context(), options, names)
 			if err != nil {
 				return err
 			}
@@ -84,7 +84,7 @@ var chosenByScripts = []*plankey.Key{
 }
 
 // completeRules validates the flags of rules, and adds the plan to the options.
-func completeRules(cmd *cobra.Command, o *hunt.Exploration) error {
+func completeRules(cmd *cobra.Command, o *search.Options) error {
 	for _, name := range plankey.Names(chosenByScripts...) {
 		if cmd.Flags().Changed(name) {
 			return &harness.UsageError{Reason: "--" + name + " has no effect, because the script of each rule chooses that"}

@@ -157,7 +157,7 @@ func newExport() *cobra.Command {
 		Use: "export DIR FILE", Short: "Export a history for Jepsen or Porcupine",
 		Long: `Write the history of a run to a new file, in the format of Jepsen's checkers,
 Elle and Knossos. If FILE ends in .json, write Porcupine's events instead, for a
-model with the inputs and outputs of package internal/histories/porcupinejson.
+model with the inputs and outputs that docs/histories.md describes.
 
 If FILE ends in a slash, it is a new directory with a file for each key.
 Jepsen's checkers need that, since they do not recognise keys in a file.`,

@@ -8,6 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/serve"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -60,9 +62,9 @@ func mentionServe(cmd *cobra.Command, runs string, length time.Duration) {
 	if length <= time.Minute {
 		return
 	}
-	command := reports.Program() + " serve"
+	command := self.Command() + " serve"
 	if runs != harness.DefaultPlan().Runs {
-		command += " --runs " + reports.ShellWord(runs)
+		command += " --runs " + words.Shell(runs)
 	}
 	fmt.Fprintln(progressTo(cmd, cmd.ErrOrStderr()), "to watch in a browser:", reports.Lines(command))
 }

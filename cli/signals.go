@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -115,7 +116,7 @@ func handleSignals(signals <-chan os.Signal, stop context.CancelFunc, say func(s
 	if !awaitSecondRequest(signals) {
 		return
 	}
-	printBriefly(func() { say(exitMessage(harness.Leftovers())) })
+	printBriefly(func() { say(exitMessage(deploy.Leftovers())) })
 	exit()
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
@@ -358,15 +359,15 @@ func describe(r harness.SweepResult, took time.Duration) string {
 
 // repeatCommand returns the command that simulates one seed of a sweep.
 func repeatCommand(cmd *cobra.Command, workers *workerOptions, f harness.Finding) string {
-	repeat := fmt.Sprintf("%s simulate --seed %d", reports.Program(), f.Seed)
+	repeat := fmt.Sprintf("%s simulate --seed %d", self.Command(), f.Seed)
 	if f.Rule != "" {
-		repeat += " --rule=" + reports.ShellWord(f.Rule)
+		repeat += " --rule=" + words.Shell(f.Rule)
 	}
 	ofSweep := append([]string{"rule", "seed", "seeds", "collect", "quiet", "json"}, workerKeys...)
 	cmd.Flags().Visit(func(flag *pflag.Flag) {
 		ofWorker := flag.Name == "runs" && workers.pod != nil
 		if !ofWorker && !slices.Contains(ofSweep, flag.Name) {
-			repeat += " --" + flag.Name + "=" + reports.ShellWord(flagText(flag))
+			repeat += " --" + flag.Name + "=" + words.Shell(flagText(flag))
 		}
 	})
 	return repeat

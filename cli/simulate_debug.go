@@ -12,8 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // debugSupervised runs a saved plan to find its violation, and then again up to that moment. It hands a node to gdb if
@@ -63,6 +63,6 @@ func (f *simulateFlags) debugSupervised(cmd *cobra.Command, plan harness.Plan, s
 	if err := harness.Inspect(cmd.Context(), plan, moment, node, command); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "stacks  %s\ncore    gdb PROGRAM %s\n", reports.ShellWord(stacks), reports.ShellWord(core))
+	fmt.Fprintf(out, "stacks  %s\ncore    gdb PROGRAM %s\n", words.Shell(stacks), words.Shell(core))
 	return nil
 }

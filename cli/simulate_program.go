@@ -12,9 +12,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -62,7 +62,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 		return from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)
-	o := hunt.Exploration{
+	o := search.Options{
 		Plan: plan, IsSet: from.set.HasNamed, Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
 		Parallel: f.parallel, Collect: f.collect, Base: f.base, TriesAllRules: !hasFlag("budget"),
 	}

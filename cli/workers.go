@@ -18,12 +18,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // clusterKeys are the keys of a plan that say where the workers run.
@@ -194,8 +194,8 @@ func newJob(cmd *cobra.Command, o *workerOptions, d division) (*jobs.Job, error)
 		}
 		config = forwardConfiguration(&task, from)
 	}
-	if mutant := os.Getenv(reports.MutantVariable); mutant != "" {
-		task.Env[reports.MutantVariable] = mutant
+	if mutant := os.Getenv(self.MutantVariable); mutant != "" {
+		task.Env[self.MutantVariable] = mutant
 	}
 	if len(d.arguments) > 0 {
 		task.Args = slices.Concat(task.Args, []string{"--"}, d.arguments)

@@ -24,10 +24,3 @@ func WithGrace(parent context.Context, grace, timeout time.Duration) (ctx contex
 		end(nil)
 	}
 }
-
-// Outlast is the former name of WithGrace.
-//
-// Deprecated: use [WithGrace].
-func Outlast(parent context.Context, by, limit time.Duration) (ctx context.Context, cancel context.CancelFunc) {
-	return WithGrace(parent, by, limit)
-}

@@ -35,11 +35,11 @@ func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
 		{err: errors.New("the container exited unexpectedly"), kind: rundir.HarnessFailed, typedOnly: true},
 		{err: &launch.NodeError{Node: "n3", Err: errors.New("reworded")}, kind: rundir.NodeFailed, node: "n3", typedOnly: true},
 	} {
-		r := rundir.NewActive("", Facts{Ended: time.Now()}, nil)
+		r := rundir.NewActive("", rundir.Facts{Ended: time.Now()}, nil)
 		r.AddProblem(blame(c.err))
-		all := []Facts{r.Facts()}
+		all := []rundir.Facts{r.Facts()}
 		if !c.typedOnly {
-			all = append(all, Facts{Ended: time.Now(), Problems: r.Facts().Problems})
+			all = append(all, rundir.Facts{Ended: time.Now(), Problems: r.Facts().Problems})
 		}
 		for _, facts := range all {
 			j := answered(stuck, 7).judgement(t, facts)
@@ -60,7 +60,7 @@ func TestWhatANodeDidIsNoFailureOfTheHarness(t *testing.T) {
 
 func TestAClusterWithoutALeaderIsNotBlamedOnANode(t *testing.T) {
 	for leaderless, title := range map[bool]string{true: "The nodes answer but elect no leader", false: "A node did not work"} {
-		r := rundir.NewActive("", Facts{Ended: time.Now()}, nil)
+		r := rundir.NewActive("", rundir.Facts{Ended: time.Now()}, nil)
 		r.AddProblem(blame(&launch.NodeError{Leaderless: leaderless, Err: errors.New("n1 is a candidate in term 9")}))
 		j := answered(func(*recording) {}, 7).judgement(t, r.Facts())
 		if j.Status != StatusFailed || !strings.HasPrefix(j.Headline, title) || !strings.HasSuffix(j.Headline, "term 9") {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -20,7 +21,7 @@ func localRun(t *testing.T, runs, name string, change func(*Plan)) Directory {
 	}
 	plan := DefaultPlan()
 	change(&plan)
-	err = errors.Join(plan.Save(dir.Plan()), Facts{ID: "0102-150405-" + name}.Save(dir), os.MkdirAll(filepath.Join(dir.Cluster(), "n1", "data"), 0o755),
+	err = errors.Join(plan.Save(dir.Plan()), rundir.Facts{ID: "0102-150405-" + name}.Save(dir), os.MkdirAll(filepath.Join(dir.Cluster(), "n1", "data"), 0o755),
 		os.WriteFile(dir.History(), []byte("recorded\n"), 0o600))
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +42,7 @@ func TestCleanRemovesOnlyTheDataOfKilledRuns(t *testing.T) {
 	defer release()
 	kept := localRun(t, runs, "kept", func(p *Plan) { p.KeepData = true })
 
-	removed, err := CleanRuns(t.Context(), runs, false)
+	removed, err := cleanup.Runs(t.Context(), runs, false)
 	slices.Sort(removed)
 	if want := []string{dead.Cluster(), nightly.Cluster()}; err != nil || !slices.Equal(removed, want) {
 		t.Errorf("removed %v, %v, want %v", removed, err, want)
@@ -54,7 +55,7 @@ func TestCleanRemovesOnlyTheDataOfKilledRuns(t *testing.T) {
 			t.Errorf("what was recorded: %v", err)
 		}
 	}
-	if removed, err := CleanRuns(t.Context(), filepath.Join(runs, "none"), false); err != nil || len(removed) > 0 {
+	if removed, err := cleanup.Runs(t.Context(), filepath.Join(runs, "none"), false); err != nil || len(removed) > 0 {
 		t.Errorf("without runs: %v, %v", removed, err)
 	}
 }

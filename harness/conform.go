@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/deploy"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/conventions"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -154,7 +154,7 @@ func (r *run) conform(
 		Described: r.plan.hasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
 		Swapless: r.plan.isSwapless(),
 		Log:      func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
-		Block: func(ctx context.Context, pairs []agent.Pair) error {
+		Block: func(ctx context.Context, pairs []faultspec.Pair) error {
 			_, err := d.Controller.Block(ctx, pairs)
 			return err
 		},

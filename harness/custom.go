@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/customfault"
 	"github.com/capsize-raft/capsize/internal/run/ownchecks"
 	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // This file connects the faults and the checks of a system file to a run.
@@ -42,7 +43,7 @@ func (p *resolvedPlan) withCustomNames(planned nemesis.Schedule) (nemesis.Schedu
 			planned.Steps[i].Params = params
 			next++
 		case spec.Faults[name] == nil:
-			return planned, &nemesis.ScheduleError{
+			return planned, &schedule.Error{
 				Step: i + 1, Key: "params.name", Value: name, Allowed: "a fault of the system file: " + strings.Join(names, ", "),
 			}
 		}

@@ -8,12 +8,11 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // LoadDigest reads the summary that lists of runs show. If it is missing, as in runs of older versions, or incomplete,
 // as after a full disk, it is computed from the other files. Without a readable verdict the digest has none.
-func LoadDigest(d Directory) (reports.Digest, error) {
+func LoadDigest(d Directory) (rundir.Digest, error) {
 	digest, err := rundir.LoadDigest(d)
 	if err == nil {
 		return digest, nil
@@ -26,10 +25,10 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 	if err != nil {
 		plan = Plan{Name: filepath.Base(filepath.Dir(string(d)))}
 	}
-	facts, err := LoadFacts(d)
+	facts, err := rundir.LoadFacts(d)
 	if err != nil {
-		facts = Facts{ID: filepath.Base(string(d))}
-		facts.Started, _ = DirectoryTime(facts.ID) // zero: the list shows the run last
+		facts = rundir.Facts{ID: filepath.Base(string(d))}
+		facts.Started, _ = rundir.DirectoryTime(facts.ID) // zero: the list shows the run last
 	}
 	title := plan.System
 	if plan.hasSystemFile() {
@@ -46,8 +45,8 @@ func LoadDigest(d Directory) (reports.Digest, error) {
 }
 
 // digest returns the part of a run's digest that its plan determines.
-func (p *Plan) digest(system string) reports.Digest {
-	return reports.Digest{
+func (p *Plan) digest(system string) rundir.Digest {
+	return rundir.Digest{
 		Name: p.Name, System: system, Release: workcopy.Label(p.SystemVersion), Cluster: p.Cluster,
 		Workload: p.Workload, Nemesis: p.Nemesis, Seed: p.Seed,
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {
@@ -11,7 +13,7 @@ func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {
 	plan := DefaultPlan()
 	plan.Name = "etcd-register"
 	for _, empty := range []string{"digest.json", "run.json", "verdict.json", "plan.yaml"} {
-		path, err := NewTimeDirectory(t.TempDir(), plan.Name, started)
+		path, err := rundir.NewTimeDirectory(t.TempDir(), plan.Name, started)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -19,7 +21,7 @@ func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {
 		if err := plan.Save(d.Plan()); err != nil {
 			t.Fatal(err)
 		}
-		if err := (Facts{ID: "7", Started: started}).Save(d); err != nil {
+		if err := (rundir.Facts{ID: "7", Started: started}).Save(d); err != nil {
 			t.Fatal(err)
 		}
 		for _, name := range []string{"digest.json", empty} {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 )
 
 // drained is a history of Jepsen's queue tests: clients put elements in and take them out, and drain the
@@ -97,7 +98,7 @@ func TestDrainedQueuesAreJudged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		verdict := checkers.Overall(j.Results)
+		verdict := judging.Overall(j.Results)
 		if !wrong && verdict != checkers.Valid {
 			t.Fatalf("seed %d: a right queue is %s: %s\n%s", seed, verdict, j.Headline, text)
 		}

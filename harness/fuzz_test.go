@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // A run is repeated from its saved plan, so saving must not change a plan.
@@ -47,7 +49,7 @@ func FuzzFacts(f *testing.F) {
 		if err := os.WriteFile(dir.Facts(), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		facts, err := LoadFacts(dir)
+		facts, err := rundir.LoadFacts(dir)
 		if err != nil {
 			return
 		}
@@ -58,7 +60,7 @@ func FuzzFacts(f *testing.F) {
 		if err := facts.Save(dir); err != nil {
 			t.Fatal(err)
 		}
-		again, err := LoadFacts(dir)
+		again, err := rundir.LoadFacts(dir)
 		if got, _ := json.Marshal(again); err != nil || string(got) != string(want) {
 			t.Errorf("the facts\n%s\nare saved as\n%s\n%v", want, got, err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -53,7 +54,7 @@ func (r *recording) saveRun(t *testing.T, plan Plan, alarm *checkers.Alarm) Dire
 	dir := Directory(t.TempDir())
 	plan.Name, plan.Nodes, plan.MinOK, plan.Nemesis = "small", 1, 1, []string{"none"}
 	now := time.Now()
-	facts := Facts{ID: "x", Nodes: plan.nodeNames(), Started: now, Ended: now, LeaderUnreported: true, Alarm: alarm}
+	facts := rundir.Facts{ID: "x", Nodes: plan.nodeNames(), Started: now, Ended: now, LeaderUnreported: true, Alarm: alarm}
 	var b bytes.Buffer
 	w, err := histories.NewWriter(&b, histories.Header{Run: "x", Started: now})
 	for i := range r.events {

@@ -14,7 +14,7 @@ func TestOnlyARealRunWithoutEventsWasInterruptedBeforeItsClients(t *testing.T) {
 	cancel()
 	for isVirtual, want := range map[bool]string{false: "before the clients started", true: "during the simulation"} {
 		dir := Directory(t.TempDir())
-		r := &run{Active: rundir.NewActive(dir, Facts{Virtual: isVirtual}, t.Logf)}
+		r := &run{Active: rundir.NewActive(dir, rundir.Facts{Virtual: isVirtual}, t.Logf)}
 		var err error
 		r.Recorder, err = histories.Create(dir.History(), histories.Header{})
 		if err != nil {

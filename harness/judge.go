@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -31,8 +33,8 @@ func Redraw(dir Directory) (*Judgement, *reports.Run, error) {
 	}
 	judgement, err := rundir.LoadJudgement(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil, fmt.Errorf("%s has no verdict.json: run %s check %s first", dir, reports.Program(),
-			reports.ShellWord(string(dir)))
+		return nil, nil, fmt.Errorf("%s has no verdict.json: run %s check %s first", dir, self.Command(),
+			words.Shell(string(dir)))
 	}
 	if err != nil {
 		return nil, nil, err
@@ -90,7 +92,7 @@ func planOf(dir Directory) (Plan, error) {
 }
 
 // judgeOptions returns what the plan and its system promise. The checkers write their pictures to dir.
-func (p *resolvedPlan) judgeOptions(dir Directory, facts *Facts) (o verdict.Options, err error) {
+func (p *resolvedPlan) judgeOptions(dir Directory, facts *rundir.Facts) (o verdict.Options, err error) {
 	if err := p.validateChecks(); err != nil {
 		return o, err
 	}

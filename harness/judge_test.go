@@ -57,7 +57,7 @@ func (r *recording) fault(seconds float64, id int, name, kind, node string) {
 }
 
 // save writes the run to a directory that has nothing else.
-func (r *recording) save(t *testing.T, facts Facts) Directory {
+func (r *recording) save(t *testing.T, facts rundir.Facts) Directory {
 	t.Helper()
 	dir := Directory(t.TempDir())
 	plan := DefaultPlan()
@@ -75,7 +75,7 @@ func (r *recording) save(t *testing.T, facts Facts) Directory {
 }
 
 // judgement saves the run, and judges it.
-func (r *recording) judgement(t *testing.T, facts Facts) *Judgement {
+func (r *recording) judgement(t *testing.T, facts rundir.Facts) *Judgement {
 	t.Helper()
 	run, err := loadRun(r.save(t, facts))
 	if err != nil {
@@ -101,7 +101,7 @@ func TestALossIsNamedFirstAndDoesNotHideAWrongAnswer(t *testing.T) {
 		r.at(2, exit)
 		r.lose(7, "n3")
 	}
-	facts := Facts{Ended: time.Now(), Problems: []string{"heal partition: agent on n2: no answer", "n3: its agent: it did not answer for 5s; its container is paused"}}
+	facts := rundir.Facts{Ended: time.Now(), Problems: []string{"heal partition: agent on n2: no answer", "n3: its agent: it did not answer for 5s; its container is paused"}}
 	j := answered(lost, 7).judgement(t, facts)
 	if j.Status != StatusFailed || !strings.HasPrefix(j.Headline, "The harness lost n3 (its agent: it did not answer for 5s; its container is paused)") {
 		t.Errorf("%s: %s", j.Verdict, j.Headline)
@@ -152,7 +152,7 @@ func TestAViolationThatFaultsExplainMakesTheRunUnknown(t *testing.T) {
 		"a power failure alone":                 {forgotten(power), StatusInvalid},
 		"the write was gone before the failure": {forgotten(gate, read, power), StatusInvalid},
 	} {
-		j := c.run.judgement(t, Facts{Ended: time.Now()})
+		j := c.run.judgement(t, rundir.Facts{Ended: time.Now()})
 		names := strings.HasPrefix(j.Headline, "After disk fsyncgate and power-failure on n2, which a correct system may not survive: key k: ")
 		if j.Status != c.want || names != (c.want == StatusUnknown) {
 			t.Errorf("%s: %s: %s", name, j.Verdict, j.Headline)
@@ -181,12 +181,12 @@ func TestARunWhoseCheckerWasKilledIsNotInvalid(t *testing.T) {
 	}, 8)
 	for n := range len(whole.events) + 1 {
 		cut := recording{events: whole.events[:n]}
-		if j := cut.judgement(t, Facts{}); j.Status != StatusFailed || !strings.Contains(j.Headline, "the checker was killed") {
+		if j := cut.judgement(t, rundir.Facts{}); j.Status != StatusFailed || !strings.Contains(j.Headline, "the checker was killed") {
 			t.Errorf("after %d of %d events: %s: %s", n, len(whole.events), j.Verdict, j.Headline)
 		}
 	}
 	broken := answered(func(*recording) {}, 8)
-	if j := broken.judgement(t, Facts{}); j.Status != StatusInvalid {
+	if j := broken.judgement(t, rundir.Facts{}); j.Status != StatusInvalid {
 		t.Errorf("after a wrong answer: %s: %s", j.Verdict, j.Headline)
 	}
 }
@@ -194,7 +194,7 @@ func TestARunWhoseCheckerWasKilledIsNotInvalid(t *testing.T) {
 // A checker that was killed before the clients began leaves an empty history.
 func TestARunWithoutClientsIsAFailureOfTheHarness(t *testing.T) {
 	dir := Directory(t.TempDir())
-	plan, facts := DefaultPlan(), Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
+	plan, facts := DefaultPlan(), rundir.Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
 	if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
 		t.Fatal(err)
 	}
@@ -212,17 +212,17 @@ func TestARunWithoutClientsIsAFailureOfTheHarness(t *testing.T) {
 }
 
 func TestAnEditedRunDirectoryIsNotJudgedWithWeakerCheckers(t *testing.T) {
-	for want, edit := range map[string]func(*Plan, *Facts){
-		"":             func(*Plan, *Facts) {},
-		"log-pattern":  func(p *Plan, _ *Facts) { p.LogPattern = "(" },
-		"log-ignore":   func(p *Plan, _ *Facts) { p.LogIgnore = "[" },
-		"serve-within": func(p *Plan, _ *Facts) { p.ServeWithin = "soon" },
-		"min-ok":       func(p *Plan, _ *Facts) { p.MinOK = 0 },
-		"system-file":  func(p *Plan, _ *Facts) { p.System, p.SystemFile = "command", "system.yaml" },
-		"leaderLine":   func(_ *Plan, f *Facts) { f.LeaderLine = "(" },
+	for want, edit := range map[string]func(*Plan, *rundir.Facts){
+		"":             func(*Plan, *rundir.Facts) {},
+		"log-pattern":  func(p *Plan, _ *rundir.Facts) { p.LogPattern = "(" },
+		"log-ignore":   func(p *Plan, _ *rundir.Facts) { p.LogIgnore = "[" },
+		"serve-within": func(p *Plan, _ *rundir.Facts) { p.ServeWithin = "soon" },
+		"min-ok":       func(p *Plan, _ *rundir.Facts) { p.MinOK = 0 },
+		"system-file":  func(p *Plan, _ *rundir.Facts) { p.System, p.SystemFile = "command", "system.yaml" },
+		"leaderLine":   func(_ *Plan, f *rundir.Facts) { f.LeaderLine = "(" },
 	} {
 		dir := Directory(t.TempDir())
-		plan, facts := DefaultPlan(), Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
+		plan, facts := DefaultPlan(), rundir.Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
 		edit(&plan, &facts)
 		if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
 			t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/foreign/export"
 	"github.com/capsize-raft/capsize/internal/foreign/historyfile"
 	"github.com/capsize-raft/capsize/internal/histories/files"
@@ -165,13 +167,13 @@ func readMapping(path string) (reading.Mapping, error) {
 // command returns the command that judges the file in the same way.
 func (o FileOptions) command(path, workload string) string {
 	var command strings.Builder
-	fmt.Fprintf(&command, "%s check %s", reports.Program(), rundir.ShellPath(path))
+	fmt.Fprintf(&command, "%s check %s", self.Command(), rundir.ShellPath(path))
 	for _, flag := range []struct{ name, value string }{
 		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial}, {"total", o.Total},
 		{"lease", o.Lease}, {"mapping", o.Mapping},
 	} {
 		if flag.value != "" {
-			command.WriteString(" --" + flag.name + " " + reports.ShellWord(flag.value))
+			command.WriteString(" --" + flag.name + " " + words.Shell(flag.value))
 		}
 	}
 	if o.NegativeBalances {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
@@ -65,7 +66,7 @@ func TestACopiedRunFindsItsWorkingCopyAndKeepsThePathsOfTheUser(t *testing.T) {
 	plan.NodeBinary = filepath.Join(gone, "bin/node")
 	plan.Runs = filepath.Join(gone, "results")
 	run := Directory(t.TempDir())
-	facts := Facts{WorkingCopy: &workcopy.State{Directory: plan.SystemVersion, Checkout: gone}}
+	facts := rundir.Facts{WorkingCopy: &workcopy.State{Directory: plan.SystemVersion, Checkout: gone}}
 	if err := errors.Join(plan.Save(run.Plan()), facts.Save(run)); err != nil {
 		t.Fatal(err)
 	}

@@ -121,7 +121,7 @@ func installCommand(version string) string {
 func (r *run) recordCommit() {
 	if r.plan.hasSystemFile() && r.Facts().Job.Commit == "" {
 		commit := r.plan.systemCommit(r.options.Installed)
-		r.Update(func(f *Facts) { f.Job.Commit = commit })
+		r.Update(func(f *rundir.Facts) { f.Job.Commit = commit })
 	}
 }
 

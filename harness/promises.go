@@ -23,7 +23,7 @@ func (s *System) adapterPromises(p *Plan) rundir.Promises {
 
 // promisesOf returns the promises by which a recorded run is judged. They are those that were saved, because the
 // adapter may have changed since, or be part of another program. A user can still edit the files of the run.
-func (p *resolvedPlan) promisesOf(facts *Facts) rundir.Promises {
+func (p *resolvedPlan) promisesOf(facts *rundir.Facts) rundir.Promises {
 	if facts.Promises == nil {
 		return p.system.promises
 	}

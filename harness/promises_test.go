@@ -34,7 +34,7 @@ func TestARunIsJudgedByThePromisesThatItHasSaved(t *testing.T) {
 	if err := r.close(); err != nil {
 		t.Fatal(err)
 	}
-	facts, err := LoadFacts(r.Dir)
+	facts, err := rundir.LoadFacts(r.Dir)
 	plan.System = "of another program"
 	got := mustResolve(t, plan).promisesOf(&facts)
 	got.Consistency = ""

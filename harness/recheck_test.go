@@ -40,7 +40,7 @@ func TestOnlyACheckThatFinishesReplacesASavedVerdict(t *testing.T) {
 	r.call(1, "write", "n1", 1, false)
 	r.call(2, "write", "n1", 2, false)
 	r.call(3, "read", "n2", 1, false)
-	dir := r.save(t, Facts{Ended: time.Now()})
+	dir := r.save(t, rundir.Facts{Ended: time.Now()})
 	check := func(ctx context.Context, o FileOptions, wantSaved Status) *Judgement {
 		t.Helper()
 		j, _, err := o.JudgeRun(ctx, dir)
@@ -77,7 +77,7 @@ func TestOnlyACheckThatFinishesReplacesASavedVerdict(t *testing.T) {
 func TestACheckSaysBeforeItReplacesAnythingThatItWill(t *testing.T) {
 	var r recording
 	r.call(1, "write", "n1", 1, false)
-	dir := r.save(t, Facts{Ended: time.Now()})
+	dir := r.save(t, rundir.Facts{Ended: time.Now()})
 	for _, verdict := range []string{"the first verdict", "a later verdict"} {
 		before := filesOf(t, dir)
 		wasUnchanged := false

@@ -59,7 +59,7 @@ type RunOptions struct {
 type RunResult struct {
 	Judgement *Judgement
 	Report    *reports.Run
-	Facts     Facts
+	Facts     rundir.Facts
 	// Code is what a Go program in virtual time has run of its own packages. It is not saved.
 	Code statements.Profile
 	// HasNewLimits is true if the run has found that the nodes do not start with something that
@@ -267,7 +267,7 @@ func (r *run) saveInputs() (err error) {
 	for _, note := range r.plan.notesOnCopy() {
 		r.Note("%s", note)
 	}
-	r.Update(func(f *Facts) { f.Promises = new(r.plan.system.promises) })
+	r.Update(func(f *rundir.Facts) { f.Promises = new(r.plan.system.promises) })
 	facts := r.Facts()
 	if err := facts.Save(r.Dir); err != nil {
 		return err
@@ -288,7 +288,7 @@ func (p *resolvedPlan) copySystemFile(dir Directory) error {
 // recordEnd records why a run has ended early, if it has. err is the error of its runner.
 func (r *run) recordEnd(ctx context.Context, err error) {
 	if ctx.Err() != nil {
-		r.Update(func(f *Facts) { f.Interrupted = true })
+		r.Update(func(f *rundir.Facts) { f.Interrupted = true })
 		facts := r.Facts()
 		switch elapsed := r.Recorder.Elapsed(); {
 		case facts.InVirtualTime(): // The clients of a simulation do not use this recorder, nor its clock.
@@ -300,7 +300,7 @@ func (r *run) recordEnd(ctx context.Context, err error) {
 		}
 	}
 	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
-		r.Update(func(f *Facts) { f.Refusal = refusal.Error() })
+		r.Update(func(f *rundir.Facts) { f.Refusal = refusal.Error() })
 	} else if err != nil && !errors.Is(err, context.Canceled) {
 		r.AddProblem(blame(err)) // the verdict shows it
 	}
@@ -321,7 +321,7 @@ func blame(err error) error {
 func (r *run) close() error {
 	r.reportProblem(r.Recorder.Close())
 	r.reportProblem(r.hideSecretsOfNodes())
-	r.Update(func(f *Facts) { f.Ended = time.Now() })
+	r.Update(func(f *rundir.Facts) { f.Ended = time.Now() })
 	facts := r.Facts()
 	return facts.Save(r.Dir)
 }

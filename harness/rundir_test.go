@@ -82,7 +82,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 	if err := os.WriteFile(dir.Facts(), []byte(old), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	facts, err := LoadFacts(dir)
+	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,10 +164,10 @@ func TestLatestNeverReplacesAFileOfTheUser(t *testing.T) {
 
 func TestAKilledRunHasNoEnd(t *testing.T) {
 	dir := Directory(t.TempDir())
-	if err := (Facts{ID: "x", Nodes: []string{"n1"}}).Save(dir); err != nil {
+	if err := (rundir.Facts{ID: "x", Nodes: []string{"n1"}}).Save(dir); err != nil {
 		t.Fatal(err)
 	}
-	facts, err := LoadFacts(dir)
+	facts, err := rundir.LoadFacts(dir)
 	if err != nil || !facts.Ended.IsZero() {
 		t.Errorf("%+v, %v", facts, err)
 	}
@@ -193,7 +193,7 @@ func TestRunsWithoutADigestAreListed(t *testing.T) {
 	dir := Directory(t.TempDir())
 	plan := DefaultPlan()
 	plan.Name, plan.Seed = "old", 7
-	facts := Facts{ID: "x", Started: time.Now().UTC(), Nodes: []string{"n1", "n2", "n3"}}
+	facts := rundir.Facts{ID: "x", Started: time.Now().UTC(), Nodes: []string{"n1", "n2", "n3"}}
 	if err := errors.Join(plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
 		t.Fatal(err)
 	}

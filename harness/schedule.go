@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -20,13 +21,13 @@ import (
 func (p *resolvedPlan) faults() (nemesis.Schedule, error) {
 	var asked nemesis.Schedule
 	if p.Schedule != "" {
-		loaded, err := nemesis.LoadSchedule(p.Schedule)
+		loaded, err := schedule.Load(p.Schedule)
 		if err != nil {
 			return loaded, &UsageError{"schedule", p.Schedule, err.Error()}
 		}
 		asked = loaded
 	} else if !p.Faultless() {
-		asked.Random = []nemesis.RandomSteps{
+		asked.Random = []schedule.RandomSteps{
 			{From: p.randomFaults(), Interval: p.NemesisInterval, Overlap: p.NemesisOverlap, Swarm: p.Swarm},
 		}
 	}
@@ -105,7 +106,7 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 	faults := planned.RandomFaults()
 	for _, name := range faults {
 		fault, _ := schedule.Named(name)
-		group := fault.About().GroupName()
+		group := fault.About().Group
 		isVariant := !slices.Contains(asked, name) && slices.Contains(asked, group) && slices.Contains(faults, group) &&
 			whyNot(group) == ""
 		isVariant = isVariant || fault.About().ChangesGroup() && !slices.Contains(asked, name)
@@ -183,7 +184,7 @@ func (p *resolvedPlan) surveyFor(planned nemesis.Schedule, survey schedule.Surve
 	if !planned.Needs(agent.Disks) {
 		return survey
 	}
-	return survey.Without(agent.LimitIO,
+	return survey.Without(faultspec.LimitIO,
 		"in this run another process writes for the system, so I/O limits have no effect: use the fault disk with "+
 			"kind=slow, or no disk faults")
 }
@@ -196,7 +197,7 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 		return complete, err
 	}
 	if skipped := skippedFaults(planned, survey); skipped != "" { // not printed now, because the verdict shows it
-		r.Update(func(f *Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
+		r.Update(func(f *rundir.Facts) { f.Notes = append(f.Notes, "skipped, not supported on this cluster: "+skipped) })
 	}
 	complete, err = r.plan.withUpgrades(complete)
 	if err != nil {
@@ -213,7 +214,7 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 	case !isFinal && r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(deploy.UpgradeFault):
 		r.Note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, deploy.UpgradeFault)
 	}
-	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })
+	r.Update(func(f *rundir.Facts) { f.Planned = len(complete.Steps) })
 	facts := r.Facts() // for checker check, if this process is killed
 	if err := facts.Save(r.Dir); err != nil {
 		return complete, err

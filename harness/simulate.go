@@ -67,7 +67,7 @@ func (o RunOptions) NewSimulation(given Plan) (*Simulation, error) {
 	if s.workload, err = plan.makeWorkload(); err != nil {
 		return nil, err
 	}
-	if s.options, err = plan.judgeOptions("", new(Facts)); err != nil {
+	if s.options, err = plan.judgeOptions("", new(rundir.Facts)); err != nil {
 		return nil, err
 	}
 	planned, err := o.faults(plan)
@@ -165,7 +165,7 @@ func (s *Simulation) run(ctx context.Context, trace func(node string) io.WriteCl
 }
 
 // record returns the run of a result. facts has what depends on where and when it ran.
-func (s *Simulation) record(dir Directory, facts Facts, result *reference.Result) *rundir.Run {
+func (s *Simulation) record(dir Directory, facts rundir.Facts, result *reference.Result) *rundir.Run {
 	facts.Nodes, facts.Planned, facts.States, facts.Virtual = s.plan.nodeNames(), len(s.schedule.Steps), true, true
 	facts.Groups = s.groups.Count
 	facts.Checksums = true
@@ -194,7 +194,7 @@ type judged struct {
 
 func (s *Simulation) judge(ctx context.Context) judged {
 	result := s.run(ctx, nil)
-	run, options := s.record("", Facts{Ended: reference.Epoch.Add(result.Lasted)}, &result), s.options
+	run, options := s.record("", rundir.Facts{Ended: reference.Epoch.Add(result.Lasted)}, &result), s.options
 	options.Invariants = &checkers.InvariantsEvidence{
 		Nodes: run.Facts.Nodes, Events: result.Traced, Report: result.Invariants,
 	}

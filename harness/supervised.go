@@ -130,7 +130,7 @@ func (p *resolvedPlan) describeSupervised(ctx context.Context) (described Descri
 func (supervisedTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
 	facts := &rundir.Program{IsSupervised: true}
 	facts.SetReal(r.Dir, "local")
-	r.Update(func(f *Facts) { f.Program = facts })
+	r.Update(func(f *rundir.Facts) { f.Program = facts })
 	r.recordCommit()
 	system, err := r.plan.makeSystem(ctx, r.options.Installed)
 	if err != nil {
@@ -192,16 +192,16 @@ func (r *run) supervise(ctx context.Context, task supervisedTask, complete nemes
 	if err != nil {
 		return result.Elapsed, err
 	}
-	observed, err := LoadFacts(r.Dir)
+	observed, err := rundir.LoadFacts(r.Dir)
 	if err != nil {
 		return result.Elapsed, err
 	}
-	r.Update(func(f *Facts) { *f = withObservations(*f, observed) })
+	r.Update(func(f *rundir.Facts) { *f = withObservations(*f, observed) })
 	return result.Elapsed, nil
 }
 
 // withObservations returns the facts of a supervised copy, with those that only its caller knows.
-func withObservations(own, observed Facts) Facts {
+func withObservations(own, observed rundir.Facts) rundir.Facts {
 	observed.ID = own.ID
 	observed.Started = own.Started
 	observed.Version = own.Version

@@ -117,7 +117,7 @@ func removeUnsupervised(survey schedule.Survey) {
 
 // runAsCopy records a run in the directory that the caller has prepared. Its facts have any failure of that run.
 func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supervisedTask) error {
-	complete, err := nemesis.LoadSchedule(plan.Schedule)
+	complete, err := schedule.Load(plan.Schedule)
 	if err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supe
 		plan: plan, options: o, interruption: &probe.Interruption{Clock: clock.Goroutines{Origin: now}},
 		progress: &runProgress{line: progress.Line{Out: io.Discard}},
 	}
-	r.Active = rundir.NewActive(dir, Facts{ID: rundir.NewID(now), Started: now, Nodes: plan.nodeNames()}, r.progress.Say)
+	r.Active = rundir.NewActive(dir, rundir.Facts{ID: rundir.NewID(now), Started: now, Nodes: plan.nodeNames()}, r.progress.Say)
 	if err := os.Remove(dir.History()); err != nil {
 		return err
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // validateSystemFile rejects a system file that would test less than it says.
@@ -84,7 +84,7 @@ func (p *resolvedPlan) notesOnCopy() (notes []string) {
 	}
 	if spec.CopyOf.HasChanged() {
 		notes = append(notes, fmt.Sprintf("%s has changed since the first run, but this run uses the saved copy: add "+
-			"--system %s to use the present file", spec.CopyOf.File, reports.ShellWord(spec.CopyOf.File)))
+			"--system %s to use the present file", spec.CopyOf.File, words.Shell(spec.CopyOf.File)))
 	}
 	working, _ := filepath.Abs(".") // without one there is no checkout either
 	tested, _ := files.Checkout(spec.Directory)

@@ -32,7 +32,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/systems/rqlite"
 	"github.com/capsize-raft/capsize/internal/systems/zookeeper"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/systems/example"
@@ -155,7 +155,7 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
 	options := etcdOptions(p)
 	if p.Schedule != "" {
-		planned, err := nemesis.LoadSchedule(p.Schedule)
+		planned, err := schedule.Load(p.Schedule)
 		if err != nil {
 			return nil, err
 		}
@@ -230,7 +230,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
 		Simulated: simulated, survives: []string{traits.LateNode, traits.EarlyPartition, traits.InterruptedChange},
 		Source: func(ctx context.Context, version string) (systems.Source, error) {
-			root, err := SourceRoot()
+			root, err := build.SourceRoot()
 			if err != nil {
 				return systems.Source{}, err
 			}
@@ -250,7 +250,7 @@ func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan)
 			Reuse: installed, HookOpenBugs: len(entries.Causes()) > 0,
 		}
 		if options.Binary == "" {
-			if options.Source, err = SourceRoot(); err != nil {
+			if options.Source, err = build.SourceRoot(); err != nil {
 				return nil, fmt.Errorf("build the node of %s: %w", l.Name, err)
 			}
 		}

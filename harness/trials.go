@@ -149,7 +149,7 @@ func (o RunOptions) controlStart(ctx context.Context, plan Plan, first RunResult
 	if !first.hasFailedStart() || first.Judgement.Status != StatusInvalid {
 		return first, nil
 	}
-	faults, err := nemesis.LoadSchedule(Directory(first.Report.Dir).Schedule())
+	faults, err := schedule.Load(Directory(first.Report.Dir).Schedule())
 	if err != nil || !faults.DisturbsStart() {
 		return first, nil // a run without a saved schedule has had no fault
 	}

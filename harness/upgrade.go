@@ -35,7 +35,7 @@ func (p *resolvedPlan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule,
 		}
 		to := planned.Steps[i].Params["to"]
 		if err := p.validateRelease(to); err != nil {
-			return planned, &nemesis.ScheduleError{Step: i + 1, Key: "params.to", Value: to, Allowed: err.Error()}
+			return planned, &schedule.Error{Step: i + 1, Key: "params.to", Value: to, Allowed: err.Error()}
 		}
 	}
 	return planned, nil

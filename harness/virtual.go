@@ -165,7 +165,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	facts := &rundir.Program{
 		Limits: slices.Concat(built.Limits, system.Limits), LostChecks: built.LostChecks, Unobserved: built.Unobserved,
 	}
-	r.Update(func(f *Facts) {
+	r.Update(func(f *rundir.Facts) {
 		f.Virtual = true
 		f.Release = cmp.Or(f.Release, built.Release, p.SystemVersion)
 		f.Program = facts
@@ -186,7 +186,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	facts.Observed = result.Observed
 	facts.HasMachines = result.HasMachines
 	facts.Limits = append(facts.Limits, result.Limits...)
-	r.Update(func(f *Facts) {
+	r.Update(func(f *rundir.Facts) {
 		f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits)
 		f.SetupFailed = result.SetupFailed
 	})
@@ -248,6 +248,6 @@ func (r *run) planVirtualFaults(planned nemesis.Schedule, survey schedule.Survey
 			return complete, fmt.Errorf("step %d: the fault %s: %s", i+1, cmp.Or(step.Entry, step.Fault), support.Why)
 		}
 	}
-	r.Update(func(f *Facts) { f.Planned = len(complete.Steps) })
+	r.Update(func(f *rundir.Facts) { f.Planned = len(complete.Steps) })
 	return complete, complete.Save(r.Dir.Schedule())
 }

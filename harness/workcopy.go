@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // LocateWorkingCopy makes SystemVersion absolute if it names a directory with the source of a built-in system. A
@@ -38,7 +39,7 @@ func (r *run) recordWorkingCopy(source *workcopy.State) {
 	if source == nil {
 		return
 	}
-	r.Update(func(f *Facts) {
+	r.Update(func(f *rundir.Facts) {
 		f.WorkingCopy = source
 		f.Release = source.String()
 	})

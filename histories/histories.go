@@ -192,11 +192,6 @@ const (
 	Stuck      Phase = "stuck"  // the fault was not healed: Error has the reason
 )
 
-// Landed is the former name of [TookEffect].
-//
-// Deprecated: use [TookEffect].
-const Landed = TookEffect
-
 // Fault is the content of a nemesis event.
 type Fault struct {
 	// number of the step in the schedule, from 1; equal in all phases of a fault

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -42,7 +42,7 @@ func TestAnEmergencyRunsAlone(t *testing.T) {
 	defer endClients()
 	run(ctx, func() error {
 		go func() {
-			control.Sleep(ctx, 2*short)
+			wait.Sleep(ctx, 2*short)
 			endClients()
 		}()
 		return errors.New("the tool has failed")

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // changeClock changes the clocks that a process reads, and no others.
@@ -45,10 +48,10 @@ func (changeClock) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 
 // checkClock compares what was read from the memory of the process with what was asked for. With other active steps
 // only the jump is known, within what passes between two readings at their rates.
-func checkClock(layer agent.ClockLayer, reply agent.ClockReply, alone bool) error {
+func checkClock(layer faultspec.ClockLayer, reply agent.ClockReply, alone bool) error {
 	for _, class := range []struct {
 		name  string
-		asked agent.ClockShift
+		asked faultspec.ClockShift
 		shown agent.ClockShown
 	}{{"REALTIME", layer.Realtime, reply.Realtime}, {"MONOTONIC", layer.Monotonic, reply.Monotonic}} {
 		if alone && !near(class.shown.Rate, class.asked.Rate) {
@@ -95,10 +98,10 @@ func strobeClock(
 		return nil, nil
 	}
 	jumps := 1
-	for back := true; control.Sleep(ctx, p.Params.Duration("period")/2); back = !back {
+	for back := true; wait.Sleep(ctx, p.Params.Duration("period")/2); back = !back {
 		jumps++
 		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
-		err := control.Parallel(p.Nodes, func(node string) error { return move(uncut, node, jumps, back) })
+		err := each.Do(p.Nodes, func(node string) error { return move(uncut, node, jumps, back) })
 		cancel()
 		if err != nil {
 			return nil, err
@@ -111,7 +114,7 @@ func strobeClock(
 func (changeClock) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	by := p.Params.Duration("by")
 	return strobeClock(ctx, p, func(ctx context.Context, node string, n int, back bool) error {
-		shift := agent.ClockShift{Jump: by, Rate: 1}
+		shift := faultspec.ClockShift{Jump: by, Rate: 1}
 		if back {
 			shift.Jump = -by
 		}
@@ -138,7 +141,7 @@ func (changeClock) Heal(ctx context.Context, i *Injector, p Planned) (Proof, err
 		layers.Lock()
 		defer layers.Unlock()
 		reply, err := layers.remove(ctx, p.ID)
-		if errors.Is(err, ErrEnded) {
+		if errors.Is(err, stall.ErrEnded) {
 			return node + ": nothing to heal, the process has ended", nil
 		}
 		if err != nil {

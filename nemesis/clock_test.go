@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
@@ -142,16 +143,16 @@ func TestAClockThatDidNotMoveIsAMissedFault(t *testing.T) {
 	moved := func(by time.Duration, rate float64) agent.ClockReply {
 		return agent.ClockReply{Pid: 1, Realtime: agent.ClockShown{Offset: by, Rate: rate}, Monotonic: agent.ClockShown{Rate: 1}}
 	}
-	jumped := catalog.ClockLayerOf("1", realtime, agent.ClockShift{Jump: time.Hour, Rate: 1})
+	jumped := catalog.ClockLayerOf("1", realtime, faultspec.ClockShift{Jump: time.Hour, Rate: 1})
 	for name, c := range map[string]struct {
-		layer agent.ClockLayer
+		layer faultspec.ClockLayer
 		reply agent.ClockReply
 		want  string
 	}{
 		"it jumped":        {jumped, moved(time.Hour, 1), ""},
 		"it did not":       {jumped, moved(0, 1), "REALTIME moved by 0s"},
-		"it was not slow":  {catalog.ClockLayerOf("1", catalog.Monotonic, agent.ClockShift{Rate: 0.5}), moved(0, 1), "MONOTONIC runs at 1 "},
-		"it was not still": {catalog.ClockLayerOf("1", realtime, agent.ClockShift{Rate: 0}), moved(0, 1), "REALTIME runs at 1 "},
+		"it was not slow":  {catalog.ClockLayerOf("1", catalog.Monotonic, faultspec.ClockShift{Rate: 0.5}), moved(0, 1), "MONOTONIC runs at 1 "},
+		"it was not still": {catalog.ClockLayerOf("1", realtime, faultspec.ClockShift{Rate: 0}), moved(0, 1), "REALTIME runs at 1 "},
 	} {
 		err := checkClock(c.layer, c.reply, true)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

@@ -28,8 +28,12 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -116,7 +120,7 @@ func withoutPairs(in io.Reader, good int) io.Reader {
 				Do   string
 				With struct {
 					Process string
-					Pairs   []agent.Pair
+					Pairs   []faultspec.Pair
 				}
 			}
 			_ = json.Unmarshal(scanner.Bytes(), &r) // of other requests a part
@@ -290,7 +294,7 @@ func (c *testCluster) serves(ctx context.Context, node string) error {
 				return nil
 			}
 		}
-		if !control.Sleep(ctx, 5*time.Millisecond) {
+		if !wait.Sleep(ctx, 5*time.Millisecond) {
 			return fmt.Errorf("%s does not answer: %w", node, ctx.Err())
 		}
 	}
@@ -343,7 +347,7 @@ func (s *testStream) Close() error { return errors.Join(s.WriteCloser.Close(), s
 type fixture struct {
 	*testCluster
 	t          testing.TB
-	controller *Controller
+	controller *control.Controller
 	exits      chan string
 	lost       chan string
 	losses     chan *control.LostError // the same
@@ -352,7 +356,7 @@ type fixture struct {
 	// Of the next Nemesis:
 	ready      func(ctx context.Context, node string) error // nil: serves
 	readyLimit time.Duration
-	system     Members
+	system     membership.System
 	releases   Releases
 	failpoints func(node string) string
 }
@@ -383,7 +387,7 @@ func newFixture(t testing.TB, n int, change ...func(*testCluster)) *fixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(f.close)
-	err = control.Parallel(cluster.nodes, func(node string) error {
+	err = each.Do(cluster.nodes, func(node string) error {
 		if err := f.controller.Start(ctx, node, cluster.process(node)); err != nil {
 			return err
 		}

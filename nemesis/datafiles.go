@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
@@ -19,15 +21,15 @@ func (damageFiles) Inject(ctx context.Context, i *Injector, p Planned) (Proof, e
 	var nearEnd atomic.Bool
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		if p.Params.Is("kind", catalog.SwapFiles) {
-			if _, err := i.damage(ctx, node, p, agent.DamageKeep); err != nil {
+			if _, err := i.damage(ctx, node, p, damage.Keep); err != nil {
 				return "", err
 			}
-			if !control.Sleep(ctx, p.Params.Duration("age")) {
+			if !wait.Sleep(ctx, p.Params.Duration("age")) {
 				return "", context.Cause(ctx)
 			}
 		}
 		damage, err := i.restartDamaged(ctx, node, p, p.Params["kind"])
-		if p.Params.Is("kind", agent.DamageFlip) && damage.Following < i.writeSize {
+		if p.Params.Is("kind", faultspec.DamageFlip) && damage.Following < i.writeSize {
 			nearEnd.Store(true)
 		}
 		return damage.What, err
@@ -70,7 +72,7 @@ const exitPoll = 20 * time.Millisecond
 // Sustain detects processes that exit because of their files.
 func (damageFiles) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
-		for control.Sleep(ctx, exitPoll) {
+		for wait.Sleep(ctx, exitPoll) {
 			if i.processes.AdoptExit(ctx, node, p.ID) {
 				return node + ": its process exited because of these files", nil
 			}
@@ -98,7 +100,7 @@ func (damageFiles) Heal(ctx context.Context, i *Injector, p Planned) (Proof, err
 		if err != nil {
 			return "", err
 		}
-		restored, err := i.damage(ctx, node, p, agent.DamageRestore)
+		restored, err := i.damage(ctx, node, p, damage.Restore)
 		if restored.RolledBack {
 			rolledBack.Store(true)
 		}
@@ -120,7 +122,7 @@ type amnesia struct {
 
 func (amnesia) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 	return onEach(p.Nodes, func(node string) (string, error) {
-		damage, err := i.restartDamaged(ctx, node, p, agent.DamageWipe)
+		damage, err := i.restartDamaged(ctx, node, p, damage.Wipe)
 		return damage.What, err
 	})
 }

@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // failDisk makes the disk of running processes fail, or slow.
@@ -33,7 +34,7 @@ func (failDisk) Inject(ctx context.Context, i *Injector, p Planned) (Proof, erro
 			if met.Fired > 0 {
 				return fmt.Sprintf("%s: %d operations of its process affected, at %s", node, met.Fired, met.Path), nil
 			}
-			if time.Now().After(end) || !control.Sleep(ctx, diskPoll) {
+			if time.Now().After(end) || !wait.Sleep(ctx, diskPoll) {
 				return i.notYetAffected(node, p, met)
 			}
 		}
@@ -58,7 +59,7 @@ func (i *Injector) notYetAffected(node string, p Planned, met disk.RuleStats) (s
 func (failDisk) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	began := time.Now()
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
-		for control.Sleep(ctx, 2*diskPoll) {
+		for wait.Sleep(ctx, 2*diskPoll) {
 			if i.processes.AdoptExit(ctx, node, p.ID) {
 				return fmt.Sprintf("%s: its process exited %s after the fault took effect", node,
 					time.Since(began).Round(time.Millisecond)), nil
@@ -103,7 +104,7 @@ func (failDisk) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error)
 }
 
 // affected returns how many operations of a node's process the rules have affected.
-func (i *Injector) affected(ctx context.Context, node string, rules []disk.Rule) (disk.RuleStats, error) {
+func (i *Injector) affected(ctx context.Context, node string, rules []faultspec.Rule) (disk.RuleStats, error) {
 	layers := i.disks[node]
 	layers.Lock()
 	defer layers.Unlock()
@@ -111,7 +112,7 @@ func (i *Injector) affected(ctx context.Context, node string, rules []disk.Rule)
 	return sumRuleStats(reply.Met, rules), err
 }
 
-func sumRuleStats(met map[string]disk.RuleStats, rules []disk.Rule) disk.RuleStats {
+func sumRuleStats(met map[string]disk.RuleStats, rules []faultspec.Rule) disk.RuleStats {
 	var sum disk.RuleStats
 	for _, rule := range rules {
 		one := met[rule.ID]

@@ -21,6 +21,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 )
 
@@ -276,7 +277,7 @@ func TestAnotherProcessDoesNotProveADiskFault(t *testing.T) {
 	needDisks(t)
 	f := newFixture(t, 1, keepData, func(c *testCluster) { c.idle = map[string]bool{"n1": true} })
 	file := filepath.Join(f.process("n1").Data, "backup")
-	for _, on := range []string{disk.OnRead, disk.OnWrite} {
+	for _, on := range []string{faultspec.OnRead, faultspec.OnWrite} {
 		f.recorded.events = nil
 		n := f.nemesis(Step{Fault: "disk", Target: "n1", Duration: short, Params: map[string]string{"on": on, "patience": "500ms"}})
 		over := make(chan error, 1)
@@ -350,7 +351,7 @@ func TestAPowerFailureKeepsWhatTheSyncfsOfAChildHasSaved(t *testing.T) {
 func TestAPowerFailureTakesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 	testenv.Slow(t)
 	needDisks(t)
-	for _, mode := range []string{disk.PowerAll, disk.PowerPrefix, disk.PowerPages} {
+	for _, mode := range []string{faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages} {
 		for _, careless := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s careless=%t", mode, careless), func(t *testing.T) {
 				f := newFixture(t, 1, keepData, func(c *testCluster) {
@@ -377,7 +378,7 @@ func TestAPowerFailureTakesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 					t.Errorf("had %d blocks, found %v: %s", had, found, proof)
 				case careless && !strings.Contains(proof, ", lost "):
 					t.Errorf("proof %q", proof)
-				case careless && mode == disk.PowerAll && found[1] != 0:
+				case careless && mode == faultspec.PowerAll && found[1] != 0:
 					t.Errorf("had %d blocks, none synced, and found %v", had, found)
 				}
 			})

@@ -12,8 +12,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 )
 
@@ -69,7 +70,7 @@ func (i *Injector) exits(ctx context.Context, node string, step int) bool {
 		if i.processes.AdoptExit(ctx, node, step) || i.processes.DownBy(node) != 0 {
 			return true
 		}
-		if !control.Sleep(ctx, scheduler.Poll) {
+		if !wait.Sleep(ctx, scheduler.Poll) {
 			return false
 		}
 	}
@@ -79,7 +80,7 @@ func (i *Injector) exits(ctx context.Context, node string, step int) bool {
 func (failpoint) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	reached := make(map[string]int64)
 	for more := true; more; {
-		more = control.Sleep(ctx, countPoll)
+		more = wait.Sleep(ctx, countPoll)
 		for _, node := range p.Nodes {
 			once, cancel := context.WithTimeout(context.WithoutCancel(ctx), askLimit)
 			count, err := failpoints(i.failpoints(node)).ask(once, http.MethodGet, p.Params["name"]+"/count", "")
@@ -138,9 +139,9 @@ func (i *Injector) unset(ctx context.Context, node string, p Planned) (string, e
 			return fmt.Sprintf("%s: %s is not set (any more)", node, name), nil
 		case i.processes.DownBy(node) != 0, i.processes.AdoptExit(ctx, node, p.ID):
 			return fmt.Sprintf("%s: the process has ended, and %s with it", node, name), nil
-		case !control.Sleep(ctx, countPoll):
+		case !wait.Sleep(ctx, countPoll):
 			// A node that sleeps at the failpoint may lead, and keep all nodes from serving.
-			return "", &control.StallError{Pending: i.controller.Nodes(), Err: fmt.Errorf("%s: unset %s: %w", node, name, err)}
+			return "", &stall.Error{Pending: i.controller.Nodes(), Err: fmt.Errorf("%s: unset %s: %w", node, name, err)}
 		}
 	}
 }

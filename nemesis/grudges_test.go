@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -28,7 +28,7 @@ func names(n int) []string {
 type drawn struct {
 	Planned
 	nodes []string
-	cut   map[agent.Pair]bool
+	cut   map[faultspec.Pair]bool
 }
 
 func drawPartition(t rapid.TB, nodes []string, seed uint64, target string, params map[string]string) drawn {
@@ -38,7 +38,7 @@ func drawPartition(t rapid.TB, nodes []string, seed uint64, target string, param
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := drawn{p, nodes, make(map[agent.Pair]bool)}
+	d := drawn{p, nodes, make(map[faultspec.Pair]bool)}
 	for _, pair := range p.Pairs {
 		if d.cut[pair] {
 			t.Fatalf("%v is cut twice", pair)
@@ -49,7 +49,7 @@ func drawPartition(t rapid.TB, nodes []string, seed uint64, target string, param
 }
 
 // reaches reports whether what one node sends arrives at the other.
-func (d drawn) reaches(from, to string) bool { return !d.cut[agent.Pair{From: from, To: to}] }
+func (d drawn) reaches(from, to string) bool { return !d.cut[faultspec.Pair{From: from, To: to}] }
 
 // whole reports whether two nodes reach each other both ways.
 func (d drawn) whole(a, b string) bool { return d.reaches(a, b) && d.reaches(b, a) }
@@ -82,9 +82,9 @@ func someStep(t *rapid.T, nodes []string) (target string, params map[string]stri
 	case catalog.GivenLinks:
 		params["pairs"] = "n1>n2,n3-client"
 	case halves, fromClients:
-		target = rapid.SampledFrom([]string{"", "n1", Leader, Minority}).Draw(t, "target")
+		target = rapid.SampledFrom([]string{"", "n1", schedule.Leader, schedule.Minority}).Draw(t, "target")
 	case nonTransitive:
-		target = rapid.SampledFrom([]string{"", "n1", Leader}).Draw(t, "target")
+		target = rapid.SampledFrom([]string{"", "n1", schedule.Leader}).Draw(t, "target")
 	}
 	if kind.Side {
 		params["clients"] = rapid.SampledFrom([]string{"keep", "cut"}).Draw(t, "clients")
@@ -155,7 +155,7 @@ func TestInARingEveryNodeReachesExactlyAMajorityAndNoTwoTheSame(t *testing.T) {
 	for n := 3; n <= 25; n++ {
 		nodes := names(n)
 		for pair := range drawPartition(t, nodes, 1, "", catalog.KindOf(majoritiesRing)).cut {
-			back := agent.Pair{From: pair.To, To: pair.From}
+			back := faultspec.Pair{From: pair.To, To: pair.From}
 			if out := drawPartition(t, nodes, 1, "", catalog.KindAnd(majoritiesRing, "direction", outgoing)); out.cut[pair] == out.cut[back] {
 				t.Fatalf("of %d nodes, clockwise: %v is cut: %v, and so is %v", n, pair, out.cut[pair], back)
 			}
@@ -215,7 +215,7 @@ func TestOfAChainOnlyTheEndsDoNotReachEachOther(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		nodes, seed := drawNodes(t)
 		d := drawPartition(t, nodes, seed, "n3", catalog.KindOf(nonTransitive))
-		if len(d.Pairs) != 2 || d.Pairs[0].From == "n3" || d.Pairs[0].To == "n3" || d.Pairs[1] != (agent.Pair{From: d.Pairs[0].To, To: d.Pairs[0].From}) {
+		if len(d.Pairs) != 2 || d.Pairs[0].From == "n3" || d.Pairs[0].To == "n3" || d.Pairs[1] != (faultspec.Pair{From: d.Pairs[0].To, To: d.Pairs[0].From}) {
 			t.Fatalf("with n3 in the middle: %v", d.Pairs)
 		}
 		if d = drawPartition(t, nodes, seed, "n1,n2,n3", catalog.KindOf(nonTransitive)); len(d.Pairs) != 2 || !slices.Contains([]string{"n1", "n2", "n3"}, d.Pairs[0].From) {
@@ -265,7 +265,7 @@ func TestDirectionsAreTheHalvesOfACut(t *testing.T) {
 		}
 		both, out, in := cuts[bothWays], cuts[outgoing], cuts[incoming]
 		for pair := range out.cut {
-			if !in.cut[agent.Pair{From: pair.To, To: pair.From}] || in.cut[pair] {
+			if !in.cut[faultspec.Pair{From: pair.To, To: pair.From}] || in.cut[pair] {
 				t.Fatalf("out cuts %v, in %v", out.Pairs, in.Pairs)
 			}
 		}
@@ -310,7 +310,7 @@ func TestSidesAreGroupsThatAreWhole(t *testing.T) {
 		if none := params["kind"] == majoritiesRing || params["kind"] == catalog.GivenLinks; none != (len(d.Sides) == 0) || !none && len(covered) != len(nodes) {
 			t.Fatalf("%s has the sides %v", d, d.Sides)
 		}
-		if slices.ContainsFunc(d.Pairs, control.OfClients) != slices.Contains(partition{}.About().Needs(d.Params), agent.Clients) {
+		if slices.ContainsFunc(d.Pairs, control.OfClients) != slices.Contains(partition{}.About().Needs(d.Params), faultspec.Clients) {
 			t.Fatalf("%s needs %v", d, partition{}.About().Needs(d.Params))
 		}
 	})

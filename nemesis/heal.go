@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -81,7 +83,7 @@ func (n *Nemesis) notHealed(planned Planned, err error) {
 // pending reports whether only the system keeps a step from being healed, and returns the nodes on which a part of the
 // fault may be left.
 func (n *Nemesis) pending(planned Planned, err error) (nodes []string, stalled bool) {
-	left, stalled := control.Stalled(err)
+	left, stalled := stall.Is(err)
 	if !stalled {
 		return nil, false
 	}
@@ -149,7 +151,7 @@ func (n *Nemesis) verifyHealed(ctx context.Context) error {
 	}
 	problems = append(problems, n.proveRestarted())
 	if n.config.Schedule.Uses("pause") {
-		if err := control.Parallel(n.config.Nodes, func(node string) error {
+		if err := each.Do(n.config.Nodes, func(node string) error {
 			return n.injector.processes.ProveRunning(ctx, node)
 		}); err != nil {
 			problems = append(problems, fmt.Errorf("not every process may run: %w", err))
@@ -169,7 +171,7 @@ func (n *Nemesis) proveRestarted() error {
 		_, isActive := n.active[step]
 		n.mu.Unlock()
 		if began && !isActive {
-			err := &control.StallError{Pending: []string{node}, Err: fmt.Errorf("step %d has left %s stopped", step, node)}
+			err := &stall.Error{Pending: []string{node}, Err: fmt.Errorf("step %d has left %s stopped", step, node)}
 			n.notHealed(planned, err)
 			problems = append(problems, err)
 		}

@@ -7,10 +7,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/network"
 )
 
@@ -21,21 +20,21 @@ type hold struct{ catalog.Hold }
 // clientLead is the time for released requests to reach their node before the messages do.
 const clientLead = 10 * time.Millisecond
 
-func holding(p Planned, pairs []agent.Pair) network.Degradation {
+func holding(p Planned, pairs []faultspec.Pair) network.Degradation {
 	return network.Degradation{
-		Kind: p.Fault, Pairs: pairs, Shape: p.Shape, Share: 1, Hits: func(c packets.Count) uint64 { return c.Delayed },
+		Kind: p.Fault, Pairs: pairs, Shape: p.Shape, Share: 1, Hits: func(c faultspec.Count) uint64 { return c.Delayed },
 	}
 }
 
 func (hold) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	received := lists.Filter(p.Shaped, func(pair agent.Pair) bool { return slices.Contains(p.Nodes, pair.To) })
+	received := lists.Filter(p.Shaped, func(pair faultspec.Pair) bool { return slices.Contains(p.Nodes, pair.To) })
 	if stagger := p.Params.Duration("stagger"); stagger > 0 && len(received) > 0 && len(received) < len(p.Shaped) {
 		later := time.Now().Add(stagger)
 		if _, _, err := i.network.Degrade(ctx, p.ID, holding(p, received)); err != nil {
 			return Proof{}, err
 		}
 		defer i.heldClients.hold(p) // until then they make the target send messages
-		control.Sleep(ctx, time.Until(later))
+		wait.Sleep(ctx, time.Until(later))
 	} else {
 		i.heldClients.hold(p)
 	}
@@ -44,9 +43,9 @@ func (hold) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error) {
 }
 
 func (hold) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	control.Sleep(ctx, p.Params.Duration("after"))
+	wait.Sleep(ctx, p.Params.Duration("after"))
 	if i.heldClients.release(p.ID) {
-		control.Sleep(ctx, clientLead)
+		wait.Sleep(ctx, clientLead)
 	}
 	took, lines, err := i.network.Repair(ctx, p.ID, holding(p, p.Shaped))
 	return Proof{Took: took, Lines: lines}, err

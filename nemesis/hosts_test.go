@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
@@ -197,7 +197,7 @@ func TestAKilledAgentLeavesNoPartitionWhereTablesHaveNoOwner(t *testing.T) {
 		_, arrived := passes(t, hosts[1], hosts[to], "10.7.0.1", kernelAddress("IPv4", to))
 		return arrived
 	}
-	pairs := []agent.Pair{{From: "n1", To: "n2"}, {From: "n1", To: "n3"}, {From: "n1", To: "n4"}}
+	pairs := []faultspec.Pair{{From: "n1", To: "n2"}, {From: "n1", To: "n3"}, {From: "n1", To: "n4"}}
 	if _, err := f.controller.Block(t.Context(), pairs); err != nil || reaches(2) || reaches(3) || reaches(4) {
 		t.Fatalf("the partition leaks: %v", err)
 	}

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
@@ -36,10 +36,10 @@ type Injector struct {
 	failpoints  func(node string) string // their address; nil: the system has none
 
 	// What the steps ask of the agents' tools, by node. A process is locked before its layers.
-	clocks     map[string]*layers[agent.ClockLayer, agent.ClockReply]
+	clocks     map[string]*layers[faultspec.ClockLayer, agent.ClockReply]
 	hostClocks map[string]*layers[agent.HostClockLayer, agent.HostClocksReply]
 	limits     map[string]*layers[limits.Limit, agent.LimitsReply]
-	disks      map[string]*layers[[]disk.Rule, agent.DiskReply]
+	disks      map[string]*layers[[]faultspec.Rule, agent.DiskReply]
 	names      map[string]*layers[struct{}, string]
 
 	active     func() []Planned // steps, of all faults
@@ -48,11 +48,6 @@ type Injector struct {
 	readyLimit time.Duration
 	writeSize  int64
 }
-
-// Effects is the injector.
-//
-// Deprecated: use Injector.
-type Effects = Injector
 
 func newInjector(c Config, active func() []Planned) *Injector {
 	i := &Injector{
@@ -69,7 +64,7 @@ func newInjector(c Config, active func() []Planned) *Injector {
 	i.members = membership.New(c.Members, c.Nodes, i.processes, c.Ready)
 	i.procedures = i.newProcedures(c)
 	i.clocks = newLayers(c.Nodes, func(
-		ctx context.Context, node string, all []agent.ClockLayer,
+		ctx context.Context, node string, all []faultspec.ClockLayer,
 	) (agent.ClockReply, error) {
 		return control.Call(ctx, i.controller, node, agent.Clock{Process: i.specs[node].Name, Layers: all})
 	})
@@ -81,8 +76,8 @@ func newInjector(c Config, active func() []Planned) *Injector {
 	i.limits = newLayers(c.Nodes, func(ctx context.Context, node string, all []limits.Limit) (agent.LimitsReply, error) {
 		return control.Call(ctx, i.controller, node, agent.Limits{Process: i.specs[node].Name, Limit: tightest(all)})
 	})
-	i.disks = newLayers(c.Nodes, func(ctx context.Context, node string, all [][]disk.Rule) (agent.DiskReply, error) {
-		rules := append([]disk.Rule{}, slices.Concat(all...)...) // never null in JSON
+	i.disks = newLayers(c.Nodes, func(ctx context.Context, node string, all [][]faultspec.Rule) (agent.DiskReply, error) {
+		rules := append([]faultspec.Rule{}, slices.Concat(all...)...) // never null in JSON
 		return control.Call(ctx, i.controller, node, agent.Disk{Process: i.specs[node].Name, Rules: rules})
 	})
 	i.names = newLayers(c.Nodes, func(ctx context.Context, node string, all []struct{}) (string, error) {

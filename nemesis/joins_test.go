@@ -132,7 +132,7 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 	}{
 		{
 			"added as a voter, and out again until the removal ends",
-			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: Removed}},
+			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: schedule.Removed}},
 			[]int{2, 1},
 			[]string{"remove n5", "add n5", "remove n5", "add-learner n5", "promote n5"},
 			map[int]string{2: "n5 joins as a voter, member 6: a majority of the voters lists n1 (1), n2 (2), n3 (3), n4 (4), n5 (6)"},
@@ -148,7 +148,7 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 		},
 		{
 			"a learner has a vote for a while",
-			[]Step{{Fault: "demote", Target: "n5"}, {Fault: "promote", Target: Learner}},
+			[]Step{{Fault: "demote", Target: "n5"}, {Fault: "promote", Target: schedule.Learner}},
 			[]int{2, 1},
 			[]string{"demote n5", "promote n5", "demote n5", "promote n5"},
 			map[int]string{2: "n5 is a voter, member 5, and answers"},
@@ -164,7 +164,7 @@ func TestARemovedNodeIsAddedAndALearnerPromotedAndBothAreUndone(t *testing.T) {
 		},
 		{
 			"added as a learner, promoted, and all the way back",
-			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: Removed, Params: learner}, {Fault: "promote", Target: Learner}},
+			[]Step{{Fault: "remove", Target: "n5"}, {Fault: "add", Target: schedule.Removed, Params: learner}, {Fault: "promote", Target: schedule.Learner}},
 			[]int{3, 2, 1},
 			[]string{"remove n5", "add-learner n5", "promote n5", "demote n5", "remove n5", "add-learner n5", "promote n5"},
 			map[int]string{2: "n5 joins as a learner, member 6", 3: "n5 is a voter, member 6"},
@@ -279,8 +279,8 @@ func TestAChangeThatTheMembersDoNotShowHasMissed(t *testing.T) {
 }
 
 func TestWhoIsRemovedOrALearnerIsKnownFromWhatIsInForce(t *testing.T) {
-	for fault, role := range map[string]string{"remove": Removed, "demote": Learner} {
-		other := map[string]string{Removed: Learner, Learner: Removed}[role]
+	for fault, role := range map[string]string{"remove": schedule.Removed, "demote": schedule.Learner} {
+		other := map[string]string{schedule.Removed: schedule.Learner, schedule.Learner: schedule.Removed}[role]
 		planned, err := (Schedule{Steps: []Step{{Fault: fault, Target: "n2,n4"}}}).Plan(1, View{Nodes: fiveNodes})
 		if err != nil {
 			t.Fatal(err)

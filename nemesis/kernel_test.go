@@ -21,9 +21,10 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -184,7 +185,7 @@ func newKernelFixture(t *testing.T, family string, n int, change ...func(*testCl
 		t.Fatal(err)
 	}
 	t.Cleanup(f.close)
-	err = control.Parallel(cluster.nodes, func(node string) error {
+	err = each.Do(cluster.nodes, func(node string) error {
 		if err := f.controller.Start(ctx, node, cluster.process(node)); err != nil {
 			return err
 		}
@@ -291,8 +292,8 @@ func TestACutOfOneDirectionLetsNeighboursBeFound(t *testing.T) {
 				if err := within(f.agents["n1"].Process.Pid, "neigh", "flush", "dev", "eth0"); err != nil {
 					t.Fatal(err)
 				}
-				cut := agent.Pair{From: "n2", To: "n1"}
-				found, err := f.controller.Probe(t.Context(), schedule.AllPairs(f.nodes), func(pair agent.Pair) bool { return pair != cut }, 0)
+				cut := faultspec.Pair{From: "n2", To: "n1"}
+				found, err := f.controller.Probe(t.Context(), schedule.AllPairs(f.nodes), func(pair faultspec.Pair) bool { return pair != cut }, 0)
 				if err != nil || len(found.Arrived) != 5 || found.Arrived[cut] {
 					t.Errorf("arrived %v, %v", found.Arrived, err)
 				}

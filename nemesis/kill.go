@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // kill ends processes with SIGKILL, and restarts them.
@@ -69,13 +69,13 @@ func (crashLoop) Sustain(ctx context.Context, i *Injector, p Planned) ([]string,
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		for kills := 1; ; kills++ {
 			result := fmt.Sprintf("%s: killed %d times", node, kills)
-			if !control.Sleep(ctx, p.Params.Duration("down")) {
+			if !wait.Sleep(ctx, p.Params.Duration("down")) {
 				return result, nil
 			}
 			// A command that has begun is completed, so that it is known whether the process runs.
 			uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit+p.Params.Duration("up"))
 			err := i.processes.Restart(uncut, node, p.ID)
-			if err == nil && control.Sleep(ctx, p.Params.Duration("up")) {
+			if err == nil && wait.Sleep(ctx, p.Params.Duration("up")) {
 				_, err = i.processes.EndTogether(uncut, node, p.ID, "kill")
 				cancel()
 				if err != nil {
@@ -116,7 +116,7 @@ func (rollingRestart) Sustain(ctx context.Context, i *Injector, p Planned) ([]st
 			_, err = i.processes.EndTogether(uncut, node, p.ID, p.Params["signal"])
 		}
 		hasEndedAny = hasEndedAny || i.processes.DownBy(node) == p.ID
-		if err == nil && control.Sleep(ctx, p.Params.Duration("down")) {
+		if err == nil && wait.Sleep(ctx, p.Params.Duration("down")) {
 			err = i.processes.Restart(uncut, node, p.ID)
 			if err == nil && i.processes.DownBy(node) == 0 {
 				restarts++

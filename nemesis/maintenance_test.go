@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/nemesis/maintenance"
 )
 
 func TestNodesAreMaintainedUnlessTheyAreDown(t *testing.T) {
@@ -14,13 +16,14 @@ func TestNodesAreMaintainedUnlessTheyAreDown(t *testing.T) {
 	planned := Planned{Nodes: []string{"n1", "n2"}, Params: fault.About().WithDefaults(map[string]string{"pause": "1ms"})}
 	asked := make(chan string, 1000)
 	broken := ""
-	e := newInjector(Config{Nodes: fiveNodes, Maintain: func(_ context.Context, node string) error {
+	maintain := func(_ context.Context, node string) error {
 		asked <- node
 		if node == broken || broken == "all" {
 			return errors.New("no answer")
 		}
 		return nil
-	}}, nil)
+	}
+	e := newInjector(Config{Nodes: fiveNodes, Maintenance: maintenance.Actions{"": maintain}}, nil)
 	if _, err := fault.Inject(t.Context(), e, planned); err != nil || len(asked) != 2 {
 		t.Errorf("%d were asked: %v", len(asked), err)
 	}

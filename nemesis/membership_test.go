@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -22,16 +22,16 @@ func TestAQuorumIsNotRemoved(t *testing.T) {
 		{"remove", "n1,n2", nil, true},
 		{"remove", "n1,n2,n3", nil, false},
 		{"remove", "n1,n2,n3", map[string]string{"voters": "2"}, true},
-		{"demote", All, map[string]string{"voters": "1"}, false},
-		{"replace", Minority, nil, true},
-		{"churn", All, map[string]string{"voters": "5"}, false},
-		{"churn", All, nil, true},
-		{"transfer", Minority, nil, false},
-		{"transfer", Follower, nil, true},
+		{"demote", schedule.All, map[string]string{"voters": "1"}, false},
+		{"replace", schedule.Minority, nil, true},
+		{"churn", schedule.All, map[string]string{"voters": "5"}, false},
+		{"churn", schedule.All, nil, true},
+		{"transfer", schedule.Minority, nil, false},
+		{"transfer", schedule.Follower, nil, true},
 	} {
 		s := Schedule{Seed: 1, Steps: []Step{{Duration: time.Second, Fault: c.fault, Target: c.target, Params: c.params}}}
 		_, err := s.Plan(1, View{Nodes: fiveNodes, Leader: "n1"})
-		var wrong *ScheduleError
+		var wrong *schedule.Error
 		if (err == nil) != c.want || err != nil && (!errors.As(err, &wrong) || wrong.Step != 1) {
 			t.Errorf("%s of %s %v: %v", c.fault, c.target, c.params, err)
 		}
@@ -40,14 +40,14 @@ func TestAQuorumIsNotRemoved(t *testing.T) {
 
 func TestASystemThatMakesOneChangeAtATimeIsAskedForNoOther(t *testing.T) {
 	for _, demotes := range []bool{false, true} {
-		demotion := agent.Ability{Name: schedule.Demotion, Why: "no learners"}
+		demotion := faultspec.Ability{Name: schedule.Demotion, Why: "no learners"}
 		if demotes {
 			demotion.How = "its own interface"
 		}
 		survey := schedule.Survey{"n1": {
 			{Name: schedule.Membership, How: "its own interface"}, {Name: schedule.JointMembership, Why: "one at a time"}, demotion,
 		}}
-		random := Schedule{Random: []RandomSteps{{From: []string{"membership"}, Interval: time.Second}}}.
+		random := Schedule{Random: []schedule.RandomSteps{{From: []string{"membership"}, Interval: time.Second}}}.
 			Expand(schedule.Circumstances{Nodes: fiveNodes, TimeLimit: time.Minute, Works: survey.Works})
 		seen := make(map[string]bool)
 		for _, step := range random.Steps {
@@ -61,7 +61,7 @@ func TestASystemThatMakesOneChangeAtATimeIsAskedForNoOther(t *testing.T) {
 
 func TestWithoutAnInterfaceMembersAreNeitherDrawnNorChanged(t *testing.T) {
 	for _, works := range []bool{false, true} {
-		ability := agent.Ability{Name: schedule.Membership, Why: "no interface"}
+		ability := faultspec.Ability{Name: schedule.Membership, Why: "no interface"}
 		if works {
 			ability.How = "its own interface"
 		}
@@ -70,7 +70,7 @@ func TestWithoutAnInterfaceMembersAreNeitherDrawnNorChanged(t *testing.T) {
 		if err := survey.Check(Schedule{Steps: []Step{step}}); (err == nil) != works {
 			t.Errorf("works %v: a step gives %v", works, err)
 		}
-		random := Schedule{Random: []RandomSteps{{From: []string{"membership"}, Interval: time.Second}}}.
+		random := Schedule{Random: []schedule.RandomSteps{{From: []string{"membership"}, Interval: time.Second}}}.
 			Expand(schedule.Circumstances{Nodes: fiveNodes, TimeLimit: 20 * time.Second, Works: survey.Works})
 		if (len(random.Steps) > 0) != works {
 			t.Errorf("works %v: %d steps are random", works, len(random.Steps))

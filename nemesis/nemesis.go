@@ -38,7 +38,7 @@ import (
 
 // Config is what a [Nemesis] needs.
 type Config struct {
-	Controller *Controller
+	Controller *control.Controller
 	Schedule   Schedule
 	// Seed is for random targets, if the schedule has no seed.
 	Seed      uint64
@@ -65,10 +65,8 @@ type Config struct {
 	// CatchUp returns when every node has applied what any node has applied by now, or when ctx ends. It may be nil.
 	CatchUp func(ctx context.Context)
 	// Members changes the members of the cluster; nil if the system has no interface for that.
-	Members Members
-	// Maintain runs a node's own maintenance; nil likewise.
-	Maintain func(ctx context.Context, node string) error
-	// Maintenance replaces Maintain for a system with several actions. It has them by name.
+	Members membership.System
+	// Maintenance has the system's own maintenance actions by their names. It is empty if the system has none.
 	Maintenance map[string]func(ctx context.Context, node string) error
 	// Emergencies returns the procedures of the faults restore and rebuild, by name. Nil: there are none.
 	Emergencies func(operatorOf func(step int) *membership.Operator) map[string]schedule.Procedure

@@ -21,7 +21,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
@@ -53,7 +54,7 @@ func TestEveryKindOfPartitionTakesEffectAndHealsWithProof(t *testing.T) {
 		f.during(step, func() {})
 		active, cut := f.recorded.phase(t, 1, histories.TookEffect), len(planned.Pairs)
 		want := fmt.Sprintf("probes: %d of %d open pairs arrived, 0 of %d cut pairs", proven-cut, proven-cut, cut)
-		if active.Fault.Proof[0] != want || !strings.Contains(active.Fault.Proof[1], schedule.DescribePairs([]agent.Pair{planned.Pairs[0]})) {
+		if active.Fault.Proof[0] != want || !strings.Contains(active.Fault.Proof[1], schedule.DescribePairs([]faultspec.Pair{planned.Pairs[0]})) {
 			t.Errorf("%s landed with the proof %q, want %q and what was held back", kind, active.Fault.Proof, want)
 		}
 		healed := f.recorded.phase(t, 1, histories.Healed)
@@ -172,7 +173,7 @@ func TestAPartitionWithoutEffectIsMissed(t *testing.T) {
 func TestAPauseStopsAndResumesTheLeader(t *testing.T) {
 	f := newFixture(t, 3)
 	pid := f.pid("n1")
-	run := f.runManually(t, Step{Fault: "pause", Target: Leader})
+	run := f.runManually(t, Step{Fault: "pause", Target: schedule.Leader})
 	n := run.n
 	run.begin(1)
 	eventually(t, "the leader stands still", func() bool { return state(pid) == 'T' })
@@ -186,7 +187,7 @@ func TestAPauseStopsAndResumesTheLeader(t *testing.T) {
 	if !strings.Contains(active.Proof[0], fmt.Sprintf("n1: pid %d stopped, ", pid)) || !strings.Contains(healed.Proof[0], "running, none of") {
 		t.Errorf("proofs %q, %q", active.Proof, healed.Proof)
 	}
-	if active.Target != Leader || !slices.Equal(active.Nodes, []string{"n1"}) {
+	if active.Target != schedule.Leader || !slices.Equal(active.Nodes, []string{"n1"}) {
 		t.Errorf("fault %+v", active)
 	}
 }
@@ -242,7 +243,7 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; proof[0] != "n1: stays down, by step 2" {
 			t.Errorf("healed with %q", proof)
 		}
-		if _, err := f.controller.Signal(t.Context(), "n1", "db", "cont"); !errors.Is(err, ErrEnded) {
+		if _, err := f.controller.Signal(t.Context(), "n1", "db", "cont"); !errors.Is(err, stall.ErrEnded) {
 			t.Errorf("it runs, although the second kill is in force: %v", err)
 		}
 		run.end(2)
@@ -377,7 +378,7 @@ func TestAnUnknownLeaderIsWaitedForAndThenMissed(t *testing.T) {
 		began := time.Now()
 		elected := began.Add(time.Hour)
 		config := Config{
-			Schedule: Schedule{Steps: []Step{{Duration: time.Second, Fault: "pause", Target: Leader}}}, Nodes: []string{"n1", "n2", "n3"},
+			Schedule: Schedule{Steps: []Step{{Duration: time.Second, Fault: "pause", Target: schedule.Leader}}}, Nodes: []string{"n1", "n2", "n3"},
 			Leader: func(context.Context) (string, bool) { return "n2", !time.Now().Before(elected) }, Log: log,
 		}
 		if err := New(config).Run(t.Context()); err != nil {
@@ -420,7 +421,7 @@ func TestALostAgentIsReportedByName(t *testing.T) {
 		t.Errorf("a signal through a lost agent: %v", err)
 	}
 	eventually(t, "its process ends with it", func() bool { return gone(pid) })
-	if _, err := f.controller.Block(t.Context(), []agent.Pair{{From: "n1", To: "n2"}}); err == nil || !strings.Contains(err.Error(), "n2") {
+	if _, err := f.controller.Block(t.Context(), []faultspec.Pair{{From: "n1", To: "n2"}}); err == nil || !strings.Contains(err.Error(), "n2") {
 		t.Errorf("a block without an agent: %v", err)
 	}
 }
@@ -547,7 +548,7 @@ func BenchmarkFaultsOnLoopback(b *testing.B) {
 	n := f.nemesis(
 		Step{Duration: time.Second, Fault: "partition", Params: catalog.KindOf(halves)},
 		Step{Duration: time.Second, Fault: "partition", Params: catalog.KindOf(majoritiesRing)},
-		Step{Duration: time.Second, Fault: "pause", Target: All},
+		Step{Duration: time.Second, Fault: "pause", Target: schedule.All},
 	)
 	for id := range n.config.Schedule.Steps {
 		planned, err := n.config.Schedule.Plan(id+1, View{Nodes: f.nodes, Leader: "n1"})

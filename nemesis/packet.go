@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/network"
 )
 
@@ -37,7 +37,7 @@ const trafficPoll = 500 * time.Millisecond
 // that it would be.
 func (badNetwork) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	degradation, traffic := degradationOf(p), &network.Traffic{}
-	for control.Sleep(ctx, trafficPoll) {
+	for wait.Sleep(ctx, trafficPoll) {
 		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
 		i.network.Watch(uncut, degradation, traffic)
 		cancel()

@@ -14,8 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -88,14 +87,14 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 	for _, family := range []string{"IPv4", "IPv6"} {
 		t.Run(family, func(t *testing.T) {
 			f := newKernelFixture(t, family, 3)
-			f.needAbility(agent.PacketDelay)
+			f.needAbility(faultspec.PacketDelay)
 			for _, kind := range catalog.PacketKinds {
 				if kind.Name == resetStreams || kind.Name == "garble" { // only link proxies do these
 					continue
 				}
 				params := map[string]string{"kind": kind.Name, "rate": "4KiB", "share": "0.5"}
 				f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: params}, func() {
-					found, err := f.controller.Probe(t.Context(), schedule.AllPairs(f.nodes), func(agent.Pair) bool { return true }, time.Second)
+					found, err := f.controller.Probe(t.Context(), schedule.AllPairs(f.nodes), func(faultspec.Pair) bool { return true }, time.Second)
 					if err != nil || len(found.Arrived) != 6 {
 						t.Errorf("%s: probes arrived over %v (%v)", kind.Name, found.Arrived, err)
 					}
@@ -107,7 +106,7 @@ func TestABadNetworkInTheKernel(t *testing.T) {
 			late := map[string]string{"kind": delayPackets, "by": "300ms", "direction": incoming}
 			f.during(Step{Fault: "packet", Target: "n1", Duration: time.Minute, Params: late}, func() {
 				began := time.Now()
-				if _, err := f.controller.Probe(t.Context(), []agent.Pair{{From: "n2", To: "n1"}}, func(agent.Pair) bool { return true }, time.Second); err != nil {
+				if _, err := f.controller.Probe(t.Context(), []faultspec.Pair{{From: "n2", To: "n1"}}, func(faultspec.Pair) bool { return true }, time.Second); err != nil {
 					t.Error(err)
 				}
 				if took := time.Since(began); took < 300*time.Millisecond {
@@ -163,11 +162,11 @@ func TestWhatABadNetworkIsAbout(t *testing.T) {
 		want   string
 		pairs  int
 	}{
-		{Leader, nil, "delay by 100ms, to and from n2", 4},
-		{Leader, catalog.KindAnd(losePackets, "direction", outgoing), "loss of 20 %, from n2", 2},
+		{schedule.Leader, nil, "delay by 100ms, to and from n2", 4},
+		{schedule.Leader, catalog.KindAnd(losePackets, "direction", outgoing), "loss of 20 %, from n2", 2},
 		{"n1,n3", catalog.KindAnd(limitRate, "direction", incoming), "rate 64KiB per second, to n1 n3", 4},
 		{"", catalog.KindAnd(delayPackets, "pairs", "n1>n3,n2-n3"), "delay by 100ms, n1->n3 n2->n3 n3->n2", 3},
-		{All, catalog.KindAnd(delayPackets, "jitter", "20ms"), "delay by 100ms ± 20ms, between all nodes", 6},
+		{schedule.All, catalog.KindAnd(delayPackets, "jitter", "20ms"), "delay by 100ms ± 20ms, between all nodes", 6},
 	} {
 		planned, err := plan(c.target, c.params)
 		if err != nil || planned.Detail != c.want || len(planned.Pairs) > 0 || len(planned.Shaped) != c.pairs {
@@ -176,7 +175,7 @@ func TestWhatABadNetworkIsAbout(t *testing.T) {
 		}
 		again := Schedule{Seed: 9, Steps: []Step{pin(Step{Duration: time.Second, Fault: "packet", Target: c.target, Params: c.params}, planned)}}
 		same, err := again.Plan(1, View{Nodes: names(3), Leader: "n1"})
-		if err != nil || !cmp.Equal(same.Shaped, planned.Shaped) || same.Shape != planned.Shape || same.Shape == (packets.Shape{}) {
+		if err != nil || !cmp.Equal(same.Shaped, planned.Shaped) || same.Shape != planned.Shape || same.Shape == (faultspec.Shape{}) {
 			t.Errorf("%+v again: %+v, %v", planned, same, err)
 		}
 	}
@@ -184,7 +183,7 @@ func TestWhatABadNetworkIsAbout(t *testing.T) {
 		{"pairs", "n1>n9"}, {"pairs", "n1-client"}, {"jitter", "200ms"}, {"share", "1"}, {"rate", "1"}, {"kind", "slow"},
 	} {
 		err := Schedule{Steps: []Step{{Duration: time.Second, Fault: "packet", Params: map[string]string{c.key: c.value}}}}.Validate(names(3), 0)
-		var wrong *ScheduleError
+		var wrong *schedule.Error
 		if !errors.As(err, &wrong) || wrong.Key != "params."+c.key || wrong.Value != c.value {
 			t.Errorf("%s=%s: %v", c.key, c.value, err)
 		}

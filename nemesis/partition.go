@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // partition cuts directed pairs of nodes, and of nodes and clients.
@@ -25,7 +25,7 @@ func (partition) Sustain(ctx context.Context, i *Injector, p Planned) ([]string,
 		return nil, nil
 	}
 	began, opened, closed := time.Now(), 0, 0
-	for next := began.Add(period / 2); control.Sleep(ctx, time.Until(next)); {
+	for next := began.Add(period / 2); wait.Sleep(ctx, time.Until(next)); {
 		open := opened == closed
 		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
 		err := i.network.Flap(uncut, p.ID, p.Pairs, open)

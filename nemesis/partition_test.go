@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
@@ -161,7 +161,7 @@ func TestAPartitionThatFlapsOpensAndIsCutAgain(t *testing.T) {
 	link := dialTest(t, f.Dial("n1", "n2", "peer"))
 	isCut := func() bool { // the counters begin anew whenever the partition opens
 		found, err := f.controller.Probe(t.Context(), nil, nil, 0)
-		return err == nil && found.Dropped[agent.Pair{From: "n1", To: "n2"}] > 0
+		return err == nil && found.Dropped[faultspec.Pair{From: "n1", To: "n2"}] > 0
 	}
 	f.during(Step{Fault: "partition", Duration: time.Minute, Params: catalog.KindAnd(halves, "period", "1s")}, func() {
 		for _, text := range []string{"first", "second"} {
@@ -212,7 +212,7 @@ func TestAFlapThatDoesNotHappenIsToldAndHealed(t *testing.T) {
 func TestWhatAStepHeldBackIsCountedThroughOthers(t *testing.T) {
 	f := newFixture(t, 3)
 	n := f.nemesis()
-	inject := func(id int, pairs ...agent.Pair) Planned {
+	inject := func(id int, pairs ...faultspec.Pair) Planned {
 		p := Planned{ID: id, Fault: "partition", Pairs: pairs}
 		if _, err := (partition{}).Inject(t.Context(), n.injector, p); err != nil {
 			t.Fatal(err)
@@ -220,13 +220,13 @@ func TestWhatAStepHeldBackIsCountedThroughOthers(t *testing.T) {
 		return p
 	}
 	link := dialTest(t, f.Dial("n1", "n2", "peer"))
-	first := inject(1, agent.Pair{From: "n1", To: "n2"})
+	first := inject(1, faultspec.Pair{From: "n1", To: "n2"})
 	link.say(strings.Repeat("x", 1000))
 	eventually(t, "it is held", func() bool {
 		found, err := f.controller.Probe(t.Context(), nil, nil, 0)
 		return err == nil && found.Dropped[first.Pairs[0]] > 1000
 	})
-	inject(2, agent.Pair{From: "n2", To: "n3"}) // the counters begin anew
+	inject(2, faultspec.Pair{From: "n2", To: "n3"}) // the counters begin anew
 	for step, dropped := range map[int]bool{1: true, 2: false} {
 		proof, err := partition{}.Heal(t.Context(), n.injector, Planned{ID: step, Fault: "partition", Pairs: first.Pairs})
 		if err != nil || strings.HasPrefix(proof.Lines[0], "dropped while active: n1->n2 ") != dropped {
@@ -241,7 +241,7 @@ func TestASurveyTellsWhetherClientsCanBeCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(abilities["n1"], func(a agent.Ability) bool { return a.Name == agent.Clients && a.How == "proxy" && a.Why == "" }) {
+	if !slices.ContainsFunc(abilities["n1"], func(a faultspec.Ability) bool { return a.Name == faultspec.Clients && a.How == "proxy" && a.Why == "" }) {
 		t.Errorf("%+v", abilities)
 	}
 }

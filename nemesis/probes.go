@@ -2,9 +2,8 @@ package nemesis
 
 import (
 	"context"
-	"errors"
 
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // probeStep stands for the step of the faults with which the harness probes a cluster whose other faults are all
@@ -41,7 +40,7 @@ func (n *Nemesis) SetKilled(ctx context.Context, node string, killed bool) error
 }
 
 // SetCuts is like [Nemesis.SetPaused], but cuts exactly these pairs.
-func (n *Nemesis) SetCuts(ctx context.Context, pairs []agent.Pair) (err error) {
+func (n *Nemesis) SetCuts(ctx context.Context, pairs []faultspec.Pair) (err error) {
 	ctx, cancel := commandContext(ctx)
 	defer cancel()
 	if len(pairs) == 0 {
@@ -50,15 +49,4 @@ func (n *Nemesis) SetCuts(ctx context.Context, pairs []agent.Pair) (err error) {
 		_, _, err = n.injector.network.Cut(ctx, probeStep, pairs)
 	}
 	return err
-}
-
-// WhilePaused calls do while the process of a node is paused.
-//
-// Deprecated: use [Nemesis.SetPaused].
-func (n *Nemesis) WhilePaused(ctx context.Context, node string, do func()) error {
-	err := n.SetPaused(ctx, node, true)
-	if err == nil {
-		do()
-	}
-	return errors.Join(err, n.SetPaused(ctx, node, false))
 }

@@ -7,9 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // readdress kills processes, gives their nodes other IP addresses, and restarts them.
@@ -54,7 +57,7 @@ func (i *Injector) move(ctx context.Context, node string, p Planned) (string, er
 	lines := []string{fmt.Sprintf("moved from %s to %s", from, to), probes[0]}
 	if catalog.LosesVolume(p.Params) {
 		var wiped agent.DamageReply
-		wiped, err = i.damage(ctx, node, p, agent.DamageWipe)
+		wiped, err = i.damage(ctx, node, p, damage.Wipe)
 		lines = append(lines, wiped.What)
 	}
 	return strings.Join(lines, "; "), err
@@ -67,14 +70,14 @@ func (l *layers[V, R]) resend(ctx context.Context) error {
 	if len(l.steps) == 0 {
 		return nil
 	}
-	if _, err := l.refresh(ctx); !errors.Is(err, control.ErrEnded) {
+	if _, err := l.refresh(ctx); !errors.Is(err, stall.ErrEnded) {
 		return err
 	}
 	return nil
 }
 
 func (readdress) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	err := control.Parallel(p.Nodes, func(node string) error { return i.processes.Restart(ctx, node, p.ID) })
+	err := each.Do(p.Nodes, func(node string) error { return i.processes.Restart(ctx, node, p.ID) })
 	if err != nil {
 		return Proof{}, err
 	}
@@ -90,10 +93,10 @@ func (readdress) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error
 func (i *Injector) awaitCaches(ctx context.Context, ttl time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, ttl)
 	defer cancel()
-	_ = control.Parallel(i.controller.Nodes(), func(node string) error { // the checkers judge a node that does not serve
+	_ = each.Do(i.controller.Nodes(), func(node string) error { // the checkers judge a node that does not serve
 		for {
 			err := i.processes.AwaitServing(ctx, node)
-			if err == nil || errors.Is(err, control.ErrEnded) || !control.Sleep(ctx, exitPoll) {
+			if err == nil || errors.Is(err, stall.ErrEnded) || !wait.Sleep(ctx, exitPoll) {
 				return err
 			}
 		}

@@ -11,13 +11,14 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // touch is a fault of another module: it runs a command on its target.
 type touch struct{}
 
 func (touch) About() About {
-	return About{Name: "touch", Group: "mine", Meaning: "a file appears", Target: func(Params) string { return One }}
+	return About{Name: "touch", Group: "mine", Meaning: "a file appears", Target: func(Params) string { return schedule.One }}
 }
 
 func (touch) Plan(scene Scene) (Planned, error) { return Planned{Nodes: scene.Targets}, nil }

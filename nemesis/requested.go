@@ -17,11 +17,7 @@ type requested struct{ schedule.Fault }
 func (i *Injector) newProcedures(c Config) map[string]schedule.Procedure {
 	hasData := func(node string) bool { return i.specs[node].Data != "" }
 	procedures := i.members.Procedures(commandLimit+c.ReadyLimit, hasData)
-	actions := make(maintenance.Actions)
-	maps.Copy(actions, c.Maintenance)
-	if len(actions) == 0 && c.Maintain != nil {
-		actions[""] = c.Maintain
-	}
+	actions := maintenance.Actions(c.Maintenance)
 	isDown := func(node string) bool { return i.processes.DownBy(node) != 0 }
 	procedures["maintain"] = actions.ProcedureWithin(c.AdminTimeout, isDown)
 	if c.Emergencies != nil {

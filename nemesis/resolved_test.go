@@ -14,7 +14,7 @@ import (
 func TestAResolvedScheduleHitsTheSameNodesWhoeverLeads(t *testing.T) {
 	s := Schedule{Seed: 5}
 	for _, target := range schedule.Roles {
-		if target == Removed || target == Learner || target == Origin {
+		if target == schedule.Removed || target == schedule.Learner || target == schedule.Origin {
 			continue // they need another step, or an event
 		}
 		s.Steps = append(s.Steps, Step{Duration: time.Second, Fault: "pause", Target: target})

@@ -21,8 +21,9 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // needAbility skips where the machine does not let a process be limited so.
@@ -225,11 +226,11 @@ func TestALimitThatAProcessNeverNeedsHasNoEffect(t *testing.T) {
 		params  map[string]string
 		says    string
 	}{
-		"cpu":       {agent.LimitCPU, cpuTo("8"), "of the 8 cores allowed"},
-		"memory":    {agent.LimitMemory, map[string]string{"room": "512MiB"}, "of the 512 MiB more allowed"},
-		"files":     {agent.LimitFiles, map[string]string{"room": "50"}, "of the 50 descriptors more allowed"},
-		"processes": {agent.LimitProcesses, map[string]string{"room": "500"}, "of the 500 tasks more allowed"},
-		"io":        {agent.LimitIO, map[string]string{"rate": "1GiB"}, "KiB a second allowed"},
+		"cpu":       {faultspec.LimitCPU, cpuTo("8"), "of the 8 cores allowed"},
+		"memory":    {faultspec.LimitMemory, map[string]string{"room": "512MiB"}, "of the 512 MiB more allowed"},
+		"files":     {faultspec.LimitFiles, map[string]string{"room": "50"}, "of the 50 descriptors more allowed"},
+		"processes": {faultspec.LimitProcesses, map[string]string{"room": "500"}, "of the 500 tasks more allowed"},
+		"io":        {faultspec.LimitIO, map[string]string{"rate": "1GiB"}, "KiB a second allowed"},
 	} {
 		t.Run(fault, func(t *testing.T) {
 			f := newFixture(t, 1)
@@ -262,7 +263,7 @@ func TestADrawnLimitOfCPUHoldsAnIdleProcessBack(t *testing.T) {
 func TestALimitTakesEffectWhereOtherStepsLeaveAProcess(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
-	f.needAbility(agent.LimitCPU)
+	f.needAbility(faultspec.LimitCPU)
 	f.tell("n1", "spin")
 	run := f.runManually(t, Step{Fault: "cpu", Target: "all", Params: cpuTo("0.05")}, Step{Fault: "kill", Target: "n2"})
 	run.begin(1, 2)
@@ -278,7 +279,7 @@ func TestALimitTakesEffectWhereOtherStepsLeaveAProcess(t *testing.T) {
 func TestALimitOfEndedProcessesHasNoEffect(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
-	f.needAbility(agent.LimitMemory)
+	f.needAbility(faultspec.LimitMemory)
 	run := f.runManually(t, Step{Fault: "memory", Target: "all"}, Step{Fault: "kill", Target: "all"})
 	run.begin(1)
 	time.Sleep(while / 4) // in which the processes are watched
@@ -310,12 +311,12 @@ func TestEachResourceIsLimitedAndGivenBack(t *testing.T) {
 		params  map[string]string
 		proof   string
 	}{
-		"memory": {agent.LimitMemory, map[string]string{"room": "32MiB"}, "RLIMIT_DATA"},
+		"memory": {faultspec.LimitMemory, map[string]string{"room": "32MiB"}, "RLIMIT_DATA"},
 		// The node closes a few connections after it has used up its descriptors. A sixteenth of the room may be free
 		// at the limit, so the room must be large enough to allow for them.
-		"files":     {agent.LimitFiles, map[string]string{"room": "80"}, "RLIMIT_NOFILE"},
-		"processes": {agent.LimitProcesses, map[string]string{"room": "20"}, "processes: "},
-		"io":        {agent.LimitIO, map[string]string{"of": "write"}, "262144"},
+		"files":     {faultspec.LimitFiles, map[string]string{"room": "80"}, "RLIMIT_NOFILE"},
+		"processes": {faultspec.LimitProcesses, map[string]string{"room": "20"}, "processes: "},
+		"io":        {faultspec.LimitIO, map[string]string{"of": "write"}, "262144"},
 	} {
 		t.Run(fault, func(t *testing.T) {
 			f := newFixture(t, 1)
@@ -364,7 +365,7 @@ func noGroups(t *testing.T, pid int) {
 func TestAFrozenNodeAnswersNothingUntilItIsHealed(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 2)
-	f.needAbility(agent.Freezing)
+	f.needAbility(faultspec.Freezing)
 	pid := f.pid("n1")
 	run := f.runManually(t, Step{Fault: "freeze", Target: "n1"})
 	run.begin(1)
@@ -389,7 +390,7 @@ func TestAFrozenNodeAnswersNothingUntilItIsHealed(t *testing.T) {
 func TestAFrozenNodeThatIsKilledRunsAgain(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1)
-	f.needAbility(agent.Freezing)
+	f.needAbility(faultspec.Freezing)
 	run := f.runManually(t, Step{Fault: "freeze", Target: "n1"}, Step{Fault: "kill", Target: "n1"})
 	run.begin(1, 2)
 	run.end(2, 1)
@@ -416,7 +417,7 @@ func TestALimitWithoutEffectIsMissed(t *testing.T) {
 func TestWhatAKilledAgentLimitedIsUndone(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t, 1, func(c *testCluster) { c.roles["n1"] = "guarded agent" })
-	f.needAbility(agent.Freezing)
+	f.needAbility(faultspec.Freezing)
 	pid := f.pid("n1")
 	state := f.nemesis().injector
 	plan := Planned{ID: 1, Fault: "freeze", Nodes: []string{"n1"}}
@@ -446,7 +447,7 @@ func TestMistakesInLimitsAreNamed(t *testing.T) {
 		"freeze":    {"room", "1", "no parameters"},
 	} {
 		err := Schedule{Steps: []Step{{Duration: short, Fault: fault, Target: "n1", Params: map[string]string{c.name: c.value}}}}.Validate([]string{"n1"}, time.Minute)
-		var wrong *ScheduleError
+		var wrong *schedule.Error
 		if !errors.As(err, &wrong) || wrong.Step != 1 || !strings.Contains(wrong.Key, "params") || !strings.Contains(wrong.Allowed, c.allowed) {
 			t.Errorf("%s: %v", fault, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -182,8 +183,8 @@ const logPoll = 50 * time.Millisecond
 
 // watchLogs passes the lines that the processes log to Observe, until ctx ends.
 func (n *Nemesis) watchLogs(ctx context.Context) {
-	_ = control.Parallel(n.config.Nodes, func(node string) error {
-		for next := int64(-1); control.Sleep(ctx, logPoll); {
+	_ = each.Do(n.config.Nodes, func(node string) error {
+		for next := int64(-1); wait.Sleep(ctx, logPoll); {
 			reply, err := control.Call(ctx, n.config.Controller, node, agent.Lines{
 				Process: n.config.Processes[node].Name, From: next,
 			})

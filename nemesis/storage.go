@@ -7,12 +7,14 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // Storage asks the agent of a node where a process has written.
-func Storage(ctx context.Context, controller *Controller, node, process string) (histories.Storage, error) {
+func Storage(ctx context.Context, controller *control.Controller, node, process string) (histories.Storage, error) {
 	reply, err := control.Call(ctx, controller, node, agent.Storage{Process: process})
 	if err != nil {
 		return histories.Storage{}, fmt.Errorf("ask where %s has written: %w", node, err)
@@ -25,14 +27,14 @@ func Storage(ctx context.Context, controller *Controller, node, process string) 
 // storageOf returns where the nodes of a step have written, if its fault acts on their data directories.
 func (i *Injector) storageOf(ctx context.Context, p Planned) ([]histories.Storage, error) {
 	needs := p.About().Abilities()
-	if !slices.Contains(needs, agent.Disks) && !slices.Contains(needs, agent.DataFiles) {
+	if !slices.Contains(needs, agent.Disks) && !slices.Contains(needs, faultspec.DataFiles) {
 		return nil, nil
 	}
 	nodes := lists.Filter(p.Nodes, func(node string) bool { return i.specs[node].Data != "" })
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit) // healing may have used up its time
 	defer cancel()
 	all := make([]histories.Storage, len(nodes))
-	err := control.Parallel(nodes, func(node string) (err error) {
+	err := each.Do(nodes, func(node string) (err error) {
 		all[slices.Index(nodes, node)], err = Storage(ctx, i.controller, node, i.specs[node].Name)
 		return err
 	})

@@ -1,6 +1,10 @@
 package nemesis
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+)
 
 func TestTheProgressNamesTheGroupOfARole(t *testing.T) {
 	for want, p := range map[string]Planned{
@@ -22,7 +26,7 @@ func TestTheProgressHasTheNameThatTheUserGave(t *testing.T) {
 		"kill n2 (leader)":                    {Fault: "kill", Entry: "kill-at,kill"},
 		"pause n2 (leader)":                   {Fault: "pause", Entry: "all"},
 	} {
-		step.Target = Leader
+		step.Target = schedule.Leader
 		planned, err := Schedule{Steps: []Step{step}}.Plan(1, View{Nodes: []string{"n1", "n2", "n3"}, Leader: "n2"})
 		if got := titleOf(planned); err != nil || got != want {
 			t.Errorf("the title is %q, want %q: %v", got, want, err)

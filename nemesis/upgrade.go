@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
 // Releases are the releases of the system that are installed on the nodes. The first one, with which the nodes were
@@ -61,7 +61,7 @@ func (upgrade) Inject(ctx context.Context, i *Injector, p Planned) (Proof, error
 // Sustain upgrades the other targets. It ends early only with the run, not with the step's time.
 func (upgrade) Sustain(ctx context.Context, i *Injector, p Planned) (lines []string, err error) {
 	for at, node := range p.Nodes[1:] {
-		if !control.Sleep(ctx, p.Params.Duration("pause")) && !errors.Is(context.Cause(ctx), errTimeOver) {
+		if !wait.Sleep(ctx, p.Params.Duration("pause")) && !errors.Is(context.Cause(ctx), errTimeOver) {
 			return append(lines, fmt.Sprintf("%d of %d targets were upgraded until the step had to end", at+1,
 				len(p.Nodes))), nil
 		}

@@ -9,8 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
-	"github.com/capsize-raft/capsize/reports/causes"
+	"github.com/capsize-raft/capsize/internal/run/causes"
 )
 
 // Cause returns the likely cause of an invalid run; none for another verdict.
@@ -45,7 +46,7 @@ func (r *Run) printerOfExit(result *checkers.Result) string {
 	if end == nil {
 		return ""
 	}
-	line, _ := checkers.CauseOf(tailOf(*end))
+	line, _ := crashes.Reason(tailOf(*end))
 	if line == "" {
 		return ""
 	}

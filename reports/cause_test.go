@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // causeIn returns the likely cause on a run's page; "" for none.
@@ -41,7 +42,7 @@ func TestTheCauseOfAStaleReadIsTheFirstFindingAboutANode(t *testing.T) {
 		t.Errorf("the headline already has the cause %q", got)
 	}
 	traced.Results = append(invalidRun(100).Results, traced.Results...)
-	traced.Headline = Headline(traced.Verdict, traced.Results)
+	traced.Headline = verdict.Headline(traced.Verdict, traced.Results)
 	if got := causeIn(t, traced); !strings.Contains(got, "invariant I3") || !strings.Contains(got, `href="#invariant-1"`) {
 		t.Errorf("a violated invariant: %q", got)
 	}
@@ -59,7 +60,7 @@ func TestTheEvidenceOfTheCauseComesBeforeTheTimeAxis(t *testing.T) {
 		Events: []invariants.Event{{Node: "n1", Kind: invariants.Campaign, Time: fixtureStart.Add(-time.Second).UnixNano()}},
 	})
 	r.Results = append(invalidRun(100).Results, r.Results...)
-	r.Headline = Headline(r.Verdict, r.Results)
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	above, below, _ := strings.Cut(written(t, WriteHTML, r), "<h2>Timeline")
 	wants(t, above, "Why: Raft's invariant I15", "-1.0000 s")
 	wants(t, below, `<details class="further"><summary>I3,`)

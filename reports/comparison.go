@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Comparison compares systems that have taken the same tests.
@@ -43,7 +44,7 @@ type Compared struct {
 	Checklist *ComparedChecklist `json:"checklist,omitempty"`
 	// Obstacle is the error that has prevented the calibration or the scripts.
 	Obstacle string `json:"obstacle,omitempty"`
-	Measures
+	rundir.Measures
 }
 
 // ComparedRun is one run of one system.
@@ -55,7 +56,7 @@ type ComparedRun struct {
 	Headline string `json:"headline"`
 	Dir      string `json:"dir" mask:"-"`
 	// Measures is nil unless the run counts for the measures of its system.
-	Measures *Measures `json:"measures,omitempty"`
+	Measures *rundir.Measures `json:"measures,omitempty"`
 }
 
 // ComparedChecklist is the result of the scripts of the rules for one system.

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // measured are the results of a run with one fault that cost the leader, and one partition.
@@ -27,13 +28,13 @@ func measured(perSec float64, afterKill, afterPartition time.Duration) []checker
 
 func TestRunsOfOneSystemArePutTogether(t *testing.T) {
 	runs := []ComparedRun{{Seed: 1, Verdict: "valid"}, {Seed: 2, Verdict: "invalid"}, {Seed: 3, Verdict: "valid"}}
-	c := Compared{System: "etcd", Runs: runs, Measures: Measure(
+	c := Compared{System: "etcd", Runs: runs, Measures: rundir.Measure(
 		measured(100, time.Second, 10*time.Millisecond), measured(100, 3*time.Second, -1), measured(400, 2*time.Second, 30*time.Millisecond),
 	)}
 	if c.Verdicts() != "1 invalid, 2 valid" || c.Served != 0.5 || c.P99 != 9*time.Millisecond {
 		t.Errorf("%s, served %v, p99 %s", c.Verdicts(), c.Served, c.P99)
 	}
-	if want := (Recoveries{Times: []time.Duration{time.Second, 2 * time.Second, 3 * time.Second}, Median: 2 * time.Second, Most: 3 * time.Second}); !cmp.Equal(want, c.LeaderLoss) {
+	if want := (rundir.Recoveries{Times: []time.Duration{time.Second, 2 * time.Second, 3 * time.Second}, Median: 2 * time.Second, Most: 3 * time.Second}); !cmp.Equal(want, c.LeaderLoss) {
 		t.Errorf("a fault that did not cost the leader counts, or one that did does not: %+v", c.LeaderLoss)
 	}
 	if got := c.Partition.String(); got != "10.0 ms, max 30.0 ms, never 1×" {
@@ -50,7 +51,7 @@ func TestRunsOfOneSystemArePutTogether(t *testing.T) {
 func TestAComparisonNamesWhatWasNotValidAndInjectsNothing(t *testing.T) {
 	hostile := "<script>alert(1)</script>"
 	c := &Comparison{Seeds: []uint64{7}, Command: hostile, Systems: []Compared{
-		{System: "good", Runs: []ComparedRun{{Seed: 7, Verdict: "valid", Headline: "Every promise was kept."}}, Measures: Measure(measured(10, time.Second, time.Second))},
+		{System: "good", Runs: []ComparedRun{{Seed: 7, Verdict: "valid", Headline: "Every promise was kept."}}, Measures: rundir.Measure(measured(10, time.Second, time.Second))},
 		{System: hostile, Runs: []ComparedRun{{Seed: 7, Verdict: "invalid", Headline: "lost\x1b[2J a write " + hostile, Dir: "runs/x"}}},
 	}}
 	var text, page bytes.Buffer

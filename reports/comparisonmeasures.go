@@ -16,15 +16,17 @@ import (
 type figure struct {
 	name, meaning string
 	// of returns the number, and reports whether it was measured.
-	of     func(Measures) (float64, bool)
+	of     func(rundir.Measures) (float64, bool)
 	format func(float64) string
 	// whyMissing is the reason for a system that has had a run, but has no number.
-	whyMissing func(Measures) string
+	whyMissing func(rundir.Measures) string
 	// caveat returns what a reader must know about the number, or "". It may be nil.
-	caveat func(Measures) string
+	caveat func(rundir.Measures) string
 }
 
-func because(reason string) func(Measures) string { return func(Measures) string { return reason } }
+func because(reason string) func(rundir.Measures) string {
+	return func(rundir.Measures) string { return reason }
+}
 
 func formatShare(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 
@@ -53,20 +55,20 @@ var tooFewForP99 = fmt.Sprintf("a p99 needs %d successful operations in one run"
 var figuresWithoutFault = []figure{
 	{
 		name: "availability for writes", meaning: "The share of the time without an outage of more than 500 ms",
-		of:     func(m Measures) (float64, bool) { return m.Writable, m.Served > 0 },
+		of:     func(m rundir.Measures) (float64, bool) { return m.Writable, m.Served > 0 },
 		format: formatShare, whyMissing: because("too few operations succeeded"),
 	},
 	{
 		name:    "throughput without faults",
 		meaning: "Successful operations per second before and between the faults, up to --rate",
-		of:      func(m Measures) (float64, bool) { return m.PerSec, m.PerSec > 0 },
+		of:      func(m rundir.Measures) (float64, bool) { return m.PerSec, m.PerSec > 0 },
 		format:  formatRate, whyMissing: because(noCalmSuccess),
 	},
 	{
 		name: "p99 latency without faults", meaning: "Of the successful operations before and between the faults",
-		of:     func(m Measures) (float64, bool) { return measuredTime(m.CalmP99) },
+		of:     func(m rundir.Measures) (float64, bool) { return measuredTime(m.CalmP99) },
 		format: formatNanoseconds,
-		whyMissing: func(m Measures) string {
+		whyMissing: func(m rundir.Measures) string {
 			if m.PerSec == 0 {
 				return noCalmSuccess
 			}
@@ -81,7 +83,7 @@ func figuresUnder(fault string) []figure {
 	return []figure{
 		{
 			name: "throughput under " + title, meaning: "Successful operations per second; other faults may overlap",
-			of: func(m Measures) (float64, bool) {
+			of: func(m rundir.Measures) (float64, bool) {
 				rate := m.UnderFault(fault)
 				return rate.PerSec, rate.For > 0
 			},
@@ -89,15 +91,15 @@ func figuresUnder(fault string) []figure {
 		},
 		{
 			name: "p99 latency under " + title, meaning: "Of the successful operations",
-			of:     func(m Measures) (float64, bool) { return measuredTime(m.UnderFault(fault).P99) },
+			of:     func(m rundir.Measures) (float64, bool) { return measuredTime(m.UnderFault(fault).P99) },
 			format: formatNanoseconds,
-			whyMissing: func(m Measures) string {
+			whyMissing: func(m rundir.Measures) string {
 				if m.UnderFault(fault).For == 0 {
 					return noEffect
 				}
 				return tooFewForP99
 			},
-			caveat: func(m Measures) string { return omittedFailures(m.UnderFault(fault)) },
+			caveat: func(m rundir.Measures) string { return omittedFailures(m.UnderFault(fault)) },
 		},
 	}
 }
@@ -166,7 +168,7 @@ func (c Compared) leaderLossCell() ComparisonCell {
 }
 
 // recoveryCell shows the median of some recoveries, and the shortest and the longest one.
-func (c Compared) recoveryCell(r Recoveries, whyMissing string) ComparisonCell {
+func (c Compared) recoveryCell(r rundir.Recoveries, whyMissing string) ComparisonCell {
 	if c.Served == 0 {
 		return c.unmeasuredCell(noSuccess)
 	}

@@ -13,11 +13,12 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // runOfRegister returns a valid run with the figures of [measured].
 func runOfRegister(dir string, perSec float64) ComparedRun {
-	measures := Measure(measured(perSec, time.Second, time.Second))
+	measures := rundir.Measure(measured(perSec, time.Second, time.Second))
 	return ComparedRun{Workload: "register", Verdict: "valid", Dir: dir, Measures: &measures}
 }
 
@@ -30,7 +31,7 @@ func threeSystems() *Comparison {
 			runOfRegister("runs/correct/1", 100), runOfRegister("runs/correct/2", 300),
 			{Workload: "bank", Verdict: "valid", Dir: "runs/correct/3"},
 		},
-		Measures: Measure(measured(100, time.Second, time.Second), measured(300, time.Second, time.Second)),
+		Measures: rundir.Measure(measured(100, time.Second, time.Second), measured(300, time.Second, time.Second)),
 		Checklist: &ComparedChecklist{
 			Verdict: "valid", Page: "runs/explore/1/index.html", Rules: Checklist{held, {Name: "broken", Result: RuleHeld}},
 		},
@@ -141,7 +142,7 @@ func TestEveryFormatOfAComparisonBeginsWithItsVerdict(t *testing.T) {
 
 // comparisonOf returns a comparison of one system, which has had one run with this evidence.
 func comparisonOf(statistics checkers.Statistics, recoveries ...checkers.Recovery) *Comparison {
-	measures := Measure([]checkers.Result{
+	measures := rundir.Measure([]checkers.Result{
 		{Verdict: checkers.Valid, Evidence: &statistics},
 		{Verdict: checkers.Valid, Evidence: &checkers.AvailabilityEvidence{Share: 1, Recoveries: recoveries}},
 	})

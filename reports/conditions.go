@@ -18,7 +18,7 @@ func (r *Run) conditions() (fields []Field) {
 	}
 	var untried []string
 	for _, name := range conditionsOf(r.Plan) {
-		at := slices.IndexFunc(r.Conditions, func(c Condition) bool { return c.Name == name })
+		at := slices.IndexFunc(r.Conditions, func(c rundir.Condition) bool { return c.Name == name })
 		switch {
 		case at < 0:
 			untried = append(untried, name)

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/reports/traceback"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -97,8 +98,8 @@ func describeLoss(stop *timeline.Fault, node string) string {
 
 // hasSurvived reports whether the last lines of a process have an exception that is not the cause of its exit.
 func hasSurvived(tail []string, message string) bool {
-	_, isException := checkers.CauseOf([]string{message})
-	_, endsWithCrash := checkers.CauseOf(tail)
+	_, isException := crashes.Reason([]string{message})
+	_, endsWithCrash := crashes.Reason(tail)
 	return isException && !endsWithCrash && slices.Contains(tail, message)
 }
 
@@ -127,7 +128,7 @@ func newCrash(node string, t traceback.Traceback) *crash {
 	}
 	t.Message = safeLine(t.Message, maxLine)
 	c := &crash{Traceback: t, Node: node}
-	c.quote, _ = checkers.CauseOf(c.texts())
+	c.quote, _ = crashes.Reason(c.texts())
 	return c
 }
 

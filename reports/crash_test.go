@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/reports/pictures"
 	"github.com/capsize-raft/capsize/internal/reports/traceback"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
@@ -84,7 +85,7 @@ func TestAProofShowsRevisionsIfItRestsOnThem(t *testing.T) {
 func TestAFailureNamesTheConditionsThatItNeeds(t *testing.T) {
 	r := invalidRun(100)
 	r.Plan = []Field{{"link-delay", "25ms"}, {"settings", "batch=1,lease=on,tick=5"}}
-	r.Conditions = []Condition{{Name: "a link delay of 25ms", Needed: true, Runs: 5}, {Name: "batch=1", Runs: 1}}
+	r.Conditions = []rundir.Condition{{Name: "a link delay of 25ms", Needed: true, Runs: 5}, {Name: "batch=1", Runs: 1}}
 	page, _, _ := strings.Cut(written(t, WriteHTML, r), "</header>")
 	for _, text := range []string{written(t, plainText, r), written(t, WriteSummary, r), page} {
 		wants(t, text, "a link delay of 25ms: without it, this failure did not occur in 5 runs", " lease=on, tick=5")

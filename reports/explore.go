@@ -84,7 +84,7 @@ type Exploration struct {
 	// Named has the faults that the user has named, and whether each took effect.
 	Named    map[string]bool `json:"named,omitempty"`
 	Obstacle Obstacle        `json:"obstacle,omitzero"`
-	Job      Job             `json:"job,omitzero" mask:"-"`
+	Job      rundir.Job      `json:"job,omitzero" mask:"-"`
 	// Features counts the tests in which each part of the system file has worked, or was in doubt.
 	Features rundir.Features `json:"features,omitempty"`
 }
@@ -218,11 +218,6 @@ type StatesAt struct {
 	At     time.Duration `json:"at"`
 	States int           `json:"states"`
 }
-
-// Landed is the former name of [Coverage.FaultCount].
-//
-// Deprecated: use [Coverage.FaultCount].
-func (c Coverage) Landed() (sum int) { return c.FaultCount() }
 
 // FaultCount returns the number of faults that took effect.
 func (c Coverage) FaultCount() (sum int) {

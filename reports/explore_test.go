@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
@@ -66,7 +67,7 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 				{Seed: 12, Verdict: "unknown", Title: "Too <few>", Report: "/runs/c/5/report.html"},
 			},
 		},
-		Job: Job{Link: "https://ci.example/7", Files: "https://ci.example/7/runs/explore/1"},
+		Job: rundir.Job{Link: "https://ci.example/7", Files: "https://ci.example/7/runs/explore/1"},
 	}
 	var page, summary, text strings.Builder
 	if err := errors.Join(e.WriteHTML(&page), e.WriteSummary(&summary), e.WriteText(&text, false)); err != nil {

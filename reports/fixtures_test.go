@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // The runs that the tests draw: a register under six faults, as harness and checkers would
@@ -214,7 +215,7 @@ func (f *fixture) run() *Run {
 			Phases: []checkers.PhaseRate{{Name: "before faults", From: 350 * time.Millisecond, To: 3 * time.Second, OK: 1780, PerSec: 672}, {Name: "during faults", From: 3 * time.Second, To: 25225 * time.Millisecond, OK: 8113, PerSec: 573.6}, {Name: "after faults", From: 25225 * time.Millisecond, To: 30 * time.Second, OK: 3300, PerSec: 691}},
 		}},
 	}
-	r.Headline = Headline(r.Verdict, r.Results)
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	return r
 }
 
@@ -268,7 +269,7 @@ func (r *Run) violate(violations ...checkers.Violation) {
 	r.Results[0].Verdict, r.Results[0].Summary = checkers.Invalid, violations[0].Explanation
 	checkers.Find[*checkers.LinearizabilityEvidence](r.Results[0]).Violations = violations
 	r.Verdict = "invalid"
-	r.Headline = Headline(r.Verdict, r.Results)
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
 }
 
 // unknownRun has a fault that did not land, and a key that could not be decided.
@@ -290,7 +291,7 @@ func unknownRun(operations int) *Run {
 	r.Results[4].Verdict, r.Results[4].Summary = checkers.Unknown, "of 6 planned faults 5 took effect and 5 were healed: fault 5 (clock of one, n3): did not take effect: operation not permitted"
 	r.Results[4].Evidence = &checkers.FaultsEvidence{Planned: 6, Landed: 5, Healed: 5, OnLeader: 3, ByName: map[string]int{"kill": 2}, Problems: []string{"fault 5 (clock of one, n3): did not take effect: operation not permitted"}}
 	r.Verdict = "unknown"
-	r.Headline = Headline(r.Verdict, r.Results)
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	return r
 }
 

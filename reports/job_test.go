@@ -3,6 +3,8 @@ package reports
 import (
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestAJobIsFoundByItsVariables(t *testing.T) {
@@ -24,7 +26,7 @@ func TestAJobIsFoundByItsVariables(t *testing.T) {
 		{"no CI", nil, "/work", ""},
 		{"no address", map[string]string{"BUILD_URL": "javascript:alert(1)"}, "/work", ""},
 	} {
-		j := JobOf(func(name string) string { return c.variables[name] }, c.dir)
+		j := rundir.JobOf(func(name string) string { return c.variables[name] }, c.dir)
 		if got := j.File("report.html"); got != c.want || c.want != "" && j.Commit == "" {
 			t.Errorf("%s: %q, want %q; commit %q", c.name, got, c.want, j.Commit)
 		}
@@ -41,7 +43,7 @@ func TestReportsLeadToTheirJob(t *testing.T) {
 			t.Errorf("%s has a job without one", what)
 		}
 	}
-	r.Job = Job{Link: "https://ci.example/job/a/7/", Files: "https://ci.example/job/a/7/artifact/runs/1", Commit: "f00d"}
+	r.Job = rundir.Job{Link: "https://ci.example/job/a/7/", Files: "https://ci.example/job/a/7/artifact/runs/1", Commit: "f00d"}
 	for what, want := range map[string]struct{ text, link string }{
 		"summary": {written(t, WriteSummary, r), address}, "JUnit": {written(t, WriteJUnit, r), address},
 		"page": {written(t, WriteHTML, r), `href="https://ci.example/job/a/7/"`},
@@ -69,7 +71,7 @@ func TestThePageHasTheFilesThatRepeatTheRun(t *testing.T) {
 func TestANightNamesTheReportOfEachFailure(t *testing.T) {
 	const report = "runs/etcd-set-kill/20261217T010203Z/report.html"
 	n := &Night{Runs: "runs", Tests: []NightTest{ran("etcd", "set", "kill", Invalid, "lost")}}
-	for job, want := range map[Job][]string{
+	for job, want := range map[rundir.Job][]string{
 		{}: {report}, {Link: "https://ci/7"}: {report, "in the artifacts of", "https://ci/7"},
 		{Link: "https://ci/7", Files: "https://ci/7/a%2Fb/runs/nightly/1"}: {"https://ci/7/a%2Fb/" + report},
 	} {
@@ -86,6 +88,6 @@ func TestANightNamesTheReportOfEachFailure(t *testing.T) {
 func TestThePageSaysSinceWhenATestFails(t *testing.T) {
 	r := invalidRun(20)
 	lacks(t, written(t, WriteHTML, r), "invalid since", "last valid run")
-	r.Past = Past{Invalid: 3, Since: fixtureStart, LastValid: &EarlierRun{Report: "../1/report.html", Job: Job{Commit: "f00d"}}}
+	r.Past = Past{Invalid: 3, Since: fixtureStart, LastValid: &EarlierRun{Report: "../1/report.html", Job: rundir.Job{Commit: "f00d"}}}
 	wants(t, written(t, WriteHTML, r), "invalid since 17 Dec 2026 18:34 UTC, 3 runs in a row", `href="../1/report.html"`, "commit f00d")
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // masked returns the run as every report shows it, without secrets. Names and paths are not masked, because a password
@@ -27,7 +27,7 @@ func (r *Run) masked() *Run {
 			shown.Needs = append(slices.Clip(shown.Needs), "the secrets that "+input.Key+" shows as "+secrets.Redacted)
 		}
 	}
-	hide := func(text string) string { return shown.mask.Text(excerpt.Plain(text)) }
+	hide := func(text string) string { return shown.mask.Text(words.Uncoloured(text)) }
 	shown.Plan = secrets.Rewrite(r.Plan, hide)
 	shown.Release = hide(r.Release)
 	shown.Headline = hide(r.Headline)

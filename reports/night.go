@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/trends"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Night is a nightly run: nightly.json, the input of its page and its other reports.
@@ -27,7 +28,7 @@ type Night struct {
 	Parallel int           `json:"parallel"` // concurrent runs
 	Machine  string        `json:"machine"`
 	Capsize  string        `json:"capsize"`
-	Job      Job           `json:"job,omitzero"`
+	Job      rundir.Job    `json:"job,omitzero"`
 	Status   int           `json:"status"`            // exit status
 	LeftOut  int           `json:"leftOut,omitempty"` // combinations that no system supports
 	Tests    []NightTest   `json:"tests"`             // in the order in which they are run
@@ -137,7 +138,7 @@ type NightTest struct {
 // NightRun is a run of a test.
 type NightRun struct {
 	Path string `json:"path,omitempty" mask:"-"` // below the store: <name>/<time>; empty: it has no directory
-	Digest
+	rundir.Digest
 }
 
 // Link returns a pointer to the run, for templates.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/reports/trends"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // ran is a test of a night with a run of that verdict.
@@ -24,7 +25,7 @@ func ran(system, workload, faults string, outcome Outcome, headline string, by .
 		Name: name, System: system, Workload: workload, Faults: faults, Cluster: "local", Outcome: outcome, Took: 43 * time.Second,
 		Run: &NightRun{Path: name + "/20261217T010203Z",
 			ID: "x", Name: name, Verdict: verdict, Headline: headline, By: by, Seed: 77,
-			PerSec: 987, LeaderLoss: Recoveries{Median: 612 * time.Millisecond}},
+			PerSec: 987, LeaderLoss: rundir.Recoveries{Median: 612 * time.Millisecond}},
 	}
 }
 

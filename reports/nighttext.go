@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -76,17 +77,17 @@ func (t *NightTest) command(runs string) string {
 	if t.Run.Cluster == "virtual" {
 		verb = " simulate"
 	}
-	return Program() + verb + " --config " + ShellWord(path.Join(runs, t.Run.Path, "plan.yaml"))
+	return self.Command() + verb + " --config " + words.Shell(path.Join(runs, t.Run.Path, "plan.yaml"))
 }
 
 // reportOf returns the path of a test's report, and the job that archives the report; no path without a run.
-func (n *Night) reportOf(t *NightTest) (Job, string) {
+func (n *Night) reportOf(t *NightTest) (rundir.Job, string) {
 	run := t.Run
 	if run == nil && len(t.Failed) > 0 {
 		run = &t.Failed[len(t.Failed)-1]
 	}
 	if run == nil || run.Path == "" {
-		return Job{}, ""
+		return rundir.Job{}, ""
 	}
 	return n.Job.Beside("../../" + run.Path), path.Join(n.Runs, run.Path, "report.html")
 }

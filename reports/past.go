@@ -3,6 +3,8 @@ package reports
 import (
 	"cmp"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Past is what earlier runs of a test say about a run that is invalid. The zero value says nothing.
@@ -15,7 +17,7 @@ type Past struct {
 // EarlierRun is an earlier run of the same test.
 type EarlierRun struct {
 	Started time.Time
-	Job     Job
+	Job     rundir.Job
 	Report  string // address relative to the later run's report; empty: the report is not on this machine
 }
 

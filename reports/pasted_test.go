@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // textsForPasting have the forms in which messages and advice name a command, YAML or an address.
@@ -11,7 +13,7 @@ var textsForPasting = []string{
 	"checker doctor",
 	"checker nightly --resume",
 	"checker bisect --good 0123456789ab",
-	"checker clean --hosts 'a b,c' --runs=" + ShellWord("it's here/runs"),
+	"checker clean --hosts 'a b,c' --runs=" + words.Shell("it's here/runs"),
 	"'/my tools/checker' run --config 'my runs/plan.yaml' --debug",
 	"go run example.org/cmd/checker simulate --config runs/1/plan.yaml",
 	"go install example.org/cmd/dlv@latest",

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 var fixtureStart = time.Date(2026, 12, 17, 18, 34, 52, 0, time.UTC)
@@ -155,7 +156,7 @@ func skewed(key string) *Run {
 		},
 	}}
 	r.Results[0].Verdict, r.Results[0].Summary, r.Verdict = checkers.Invalid, "not serializable: none can come first", "invalid"
-	r.Headline = Headline(r.Verdict, r.Results)
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	return r
 }
 
@@ -194,7 +195,7 @@ func promiseBroken(t testing.TB, to string) *Run {
 		Report: invariants.Report{Violations: []invariants.Violation{broken, again}}, NotTested: []invariants.Invariant{invariants.Snapshots},
 	}})
 	r.Verdict = "invalid"
-	r.Headline = Headline(r.Verdict, r.Results)
+	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	return r
 }
 

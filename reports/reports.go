@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // Run is the input of every report.
@@ -33,9 +34,9 @@ type Run struct {
 	Virtual   bool     // the run was simulated, and has no wall clock
 	Past      Past
 	System    string
-	Release   string // of the system, as its program reports it; empty: unknown
-	Version   string // of Capsize
-	Job       Job    // of CI; zero: none
+	Release   string     // of the system, as its program reports it; empty: unknown
+	Version   string     // of Capsize
+	Job       rundir.Job // of CI; zero: none
 	// Environment describes the machines.
 	Environment []Field
 	Nodes       []string
@@ -47,7 +48,7 @@ type Run struct {
 	Warnings    []string               // what is alarming about the system, although it proves no violation
 	Notes       []string               // what a reader must know to interpret the results
 	Advice      []string               // those of Notes that say what to correct in the system file
-	Conditions  []Condition            // of the plan, without which shrinking has tried the test
+	Conditions  []rundir.Condition     // of the plan, without which shrinking has tried the test
 	Shared      []evidence.SharedEvent // with the tests of a search that have failed in the same way
 	Origin      string                 // the commit that has introduced the failure, with the evidence of its bisection
 	Changed     []string               // the changed lines of a working copy that the evidence names
@@ -81,11 +82,15 @@ func (r *Run) checked() *checkers.Run {
 	return &checkers.Run{Started: r.Started, Nodes: r.Nodes, History: r.History, Faults: r.Faults}
 }
 
-// Condition is a setting of the system or a link delay, without which shrinking has tried a failed test.
-type Condition = rundir.Condition
-
 // Field is one key of the plan.
 type Field struct{ Key, Value string }
 
 // harnessFailed is the verdict of a run that is no evidence about the system.
 const harnessFailed = "harness failed"
+
+// TitleOf names the failure of a run in at most 80 characters, such as "Stale read on n1". The kind, such as
+// "stale-read", is the same wherever and whenever the anomaly occurs, so failures can be grouped by it.
+// Both are empty unless a checker has made the run invalid or unknown.
+func TitleOf(r *Run) (title, kind string) {
+	return verdict.TitleOf(r.Verdict, r.Results, r.checked(), r.Keys)
+}

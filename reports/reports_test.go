@@ -18,7 +18,10 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/reports/pictures"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 func written(t testing.TB, write func(io.Writer, *Run) error, r *Run) string {
@@ -104,7 +107,7 @@ func TestAnUnknownPageSaysWhatWasNotCheckedAndWhy(t *testing.T) {
 
 func TestWhatASystemGivesNoCheckerToJudgeIsNotSaidToHold(t *testing.T) {
 	r := validRun(100)
-	r.Results = append(r.Results, (&checkers.Logs{}).Check(t.Context(), &checkers.Run{}))
+	r.Results = append(r.Results, (&processes.Logs{}).Check(t.Context(), &checkers.Run{}))
 	r.Results[len(r.Results)-1].Checker = "logs"
 	for want, write := range map[string]func(io.Writer, *Run) error{
 		"<strong>logs</strong>: no node&#39;s log was kept":           WriteHTML,
@@ -160,15 +163,15 @@ func TestTheHeadlineIsTheWorstThingThatIsKnown(t *testing.T) {
 		{Verdict: checkers.Valid, Summary: "9 operations are linearizable", Evidence: &checkers.LinearizabilityEvidence{}},
 		{Verdict: checkers.Unknown, Summary: "a fault\nmissed"}, {Verdict: checkers.Invalid, Summary: "two leaders"},
 	}
-	for verdict, want := range map[string]string{
+	for status, want := range map[string]string{
 		"valid": "No violation found: 9 operations are linearizable.", "unknown": "a fault missed", "invalid": "two leaders",
 		harnessFailed: "The harness failed: this run is no evidence about the system.",
 	} {
-		if got := Headline(verdict, results); got != want {
-			t.Errorf("the headline of %s is %q, want %q", verdict, got, want)
+		if got := verdict.Headline(status, results); got != want {
+			t.Errorf("the headline of %s is %q, want %q", status, got, want)
 		}
 	}
-	if got := Headline("unknown", nil); strings.Contains(got, "No violation") {
+	if got := verdict.Headline("unknown", nil); strings.Contains(got, "No violation") {
 		t.Errorf("a run that nothing checked is praised: %q", got)
 	}
 }
@@ -182,7 +185,7 @@ func TestAViolationThatAFaultExplainsAccusesNobody(t *testing.T) {
 		}
 	}
 	run.Verdict = "unknown"
-	run.Headline = Headline(run.Verdict, run.Results)
+	run.Headline = verdict.Headline(run.Verdict, run.Results)
 	if want := "After amnesia on n2, which a correct system may not survive: key k17: read"; !strings.HasPrefix(run.Headline, want) {
 		t.Errorf("headline %q, want %q", run.Headline, want)
 	}
@@ -191,7 +194,7 @@ func TestAViolationThatAFaultExplainsAccusesNobody(t *testing.T) {
 	}
 	wants(t, written(t, WriteJUnit, run), `failures="0"`)
 	wants(t, written(t, WriteHTML, run), "UNKNOWN", "amnesia on n2", "<h2>Why")
-	if by := (Digest{}).Judged(run.Verdict, run.Headline, run.Results).By; !slices.Contains(by, "linearizability") {
+	if by := (rundir.Digest{}).Judged(run.Verdict, run.Headline, run.Results).By; !slices.Contains(by, "linearizability") {
 		t.Errorf("the digest names %q", by)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // prove adds the explanations of the violations: the first ones with diagrams and logs, the others as a list.
@@ -64,7 +65,7 @@ func (d *pageData) When() string {
 }
 
 // Decided reports whether the verdict is valid or invalid. For the others the page explains first what was not checked.
-func (d *pageData) Decided() bool { return Digest{Verdict: d.Verdict}.Decided() }
+func (d *pageData) Decided() bool { return rundir.Digest{Verdict: d.Verdict}.Decided() }
 
 // Proves reports whether the page has a violation, which then precedes the details of the run.
 func (d *pageData) Proves() bool { return len(d.Violations)+len(d.Invariants)+len(d.Broken) > 0 }

@@ -12,6 +12,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -47,8 +50,8 @@ func execute(t *testing.T, statements string) *Run {
 	for i := range x.History {
 		x.History[i].Index = i
 	}
-	all := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(checkers.Leaders), &checkers.Exits{NoSetup: true}}
-	x.Results = checkers.JudgeAll(t.Context(), &checkers.Run{Nodes: x.Nodes, History: x.History}, all)
+	all := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(consensus.Leaders), &processes.Exits{NoSetup: true}}
+	x.Results = judging.JudgeAll(t.Context(), &checkers.Run{Nodes: x.Nodes, History: x.History}, all)
 	x.Title, x.Kind = TitleOf(&x.Run)
 	return &x.Run
 }

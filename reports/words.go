@@ -8,7 +8,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
 // clock writes a time of the run as the checkers' explanations do.
@@ -97,7 +96,7 @@ func took(op histories.Operation) string {
 }
 
 // Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
-func Lines(s string) string { return printable(mask.Text(excerpt.Plain(s))) }
+func Lines(s string) string { return printable(mask.Text(words.Uncoloured(s))) }
 
 // plainDuration writes a round duration: 250 ms, 2 s.
 func plainDuration(d time.Duration) string {

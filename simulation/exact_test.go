@@ -71,16 +71,12 @@ func TestThePrintedCommandsRepeatAFailureExactly(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := "PATH=" + bin + string(os.PathListSeparator) + os.Getenv("PATH")
-	for name, c := range map[string]struct {
-		out   string
-		warns bool
-	}{
-		"repeat":             {failUnsynced(t, test(), seed), false},
-		"debug":              {failUnsynced(t, exec.Command("sh", "-c", debug), path, "HOOKED="+hookedProgram(t)), false},
-		"an earlier version": {failUnsynced(t, test(), seed, exactVariable+"=1"), true},
+	for name, out := range map[string]string{
+		"repeat": failUnsynced(t, test(), seed),
+		"debug":  failUnsynced(t, exec.Command("sh", "-c", debug), path, "HOOKED="+hookedProgram(t)),
 	} {
-		if !strings.Contains(c.out, "try 1: "+finding) || strings.Contains(c.out, "history may differ") != c.warns {
-			t.Errorf("%s: want %s in\n%s", name, finding, c.out)
+		if !strings.Contains(out, "try 1: "+finding) || strings.Contains(out, "history may differ") {
+			t.Errorf("%s: want %s in\n%s", name, finding, out)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -47,7 +48,7 @@ func (o *outcome) record(dir rundir.Directory, facts rundir.Facts) *rundir.Run {
 func (p *Plan) judgeOptions(dir rundir.Directory) verdict.Options {
 	return verdict.Options{
 		Workload:     p.Workload.Checkers(checkLimits(dir)),
-		QuorumServes: &checkers.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: p.minOK(),
+		QuorumServes: &service.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: p.minOK(),
 		Advice: needsOfTests,
 	}
 }
@@ -106,7 +107,7 @@ func (v decision) String() string {
 
 // stacks returns the stacks that explain a decision, after a line break; nothing if it is not about liveness.
 func (o *outcome) stacks(v decision) string {
-	aboutLiveness := v.Checker == new(checkers.Liveness).Name() || v.Checker == new(checkers.QuorumServes).Name()
+	aboutLiveness := v.Checker == new(service.Liveness).Name() || v.Checker == new(service.QuorumServes).Name()
 	if !aboutLiveness {
 		return ""
 	}

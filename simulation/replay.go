@@ -77,10 +77,7 @@ var withoutHooks = replay.Comparison{
 
 // versionWarning returns the warning about a value of CAPSIZE_SEED that another version has printed, or nothing.
 func versionWarning(plan *Plan) string {
-	switch {
-	case os.Getenv(exactVariable) == "1":
-		return replay.VersionWarning("", self.Version())
-	case plan.version != "" && self.Revision() != "":
+	if plan.version != "" && self.Revision() != "" {
 		return replay.VersionWarning(plan.version, self.Revision())
 	}
 	return ""

@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // savedPlan has the keys of a plan.yaml that apply to a simulation, so that checker check judges it in the same way.
@@ -93,7 +92,7 @@ func (o *outcome) save(ctx context.Context, run *rundir.Run, plan *Plan, name st
 	report.Name, report.System, report.Seed = name, name, o.Seed
 	report.Plan, report.Limits = publish.PlanFields(saved), checkLimits(dir)
 	report.Past = publish.Past(dir, name, run.Facts.Started, rundir.LoadDigest)
-	return errors.Join(rundir.SaveJudgement(dir, j), publish.Run(run, report, reports.Digest{
+	return errors.Join(rundir.SaveJudgement(dir, j), publish.Run(run, report, rundir.Digest{
 		Name: name, System: name, Cluster: saved.Cluster, Workload: saved.Workload, Nemesis: plan.Nemesis, Seed: o.Seed,
 	}))
 }

@@ -27,9 +27,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers the faults
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -246,7 +246,6 @@ const (
 	seedVariable    = "CAPSIZE_SEED"    // the only seed to try, or a smaller test
 	shrinkVariable  = "CAPSIZE_SHRINK"  // the real time for making a failed seed smaller
 	overlayVariable = "CAPSIZE_OVERLAY" // never: do not build the test again with the hooks
-	exactVariable   = "CAPSIZE_EXACT"   // 1: an earlier version, which ran seeds in another way, has printed the command
 
 	// simulatorVariable is set for the processes of a search. It has their share.
 	simulatorVariable = "CAPSIZE_SIMULATION_WORKER"

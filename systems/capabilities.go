@@ -178,7 +178,7 @@ func CapabilitiesOf(system System) Capabilities {
 	if capable, ok := system.(Capable); ok {
 		return capable.Capabilities()
 	}
-	return capabilitiesByMethod(system)
+	return Capabilities{}
 }
 
 // ReportsLeader reports whether the nodes report the leader.
@@ -224,5 +224,5 @@ func ClientCapabilitiesOf(client KV) ClientCapabilities {
 	if capable, ok := client.(CapableClient); ok {
 		return capable.Capabilities()
 	}
-	return clientCapabilitiesByMethod(client)
+	return ClientCapabilities{}
 }

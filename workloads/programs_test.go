@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -126,7 +127,7 @@ func TestThePageOnClientProgramsHasEveryOperationAsAProgramGetsIt(t *testing.T) 
 	shown := make(map[string][]histories.Operation)
 	for _, e := range documentedExchanges(t) {
 		w, history := replay(t, e)
-		for _, r := range checkers.JudgeAll(t.Context(), &checkers.Run{History: history}, w.Checkers(checkers.Limits{})) {
+		for _, r := range judging.JudgeAll(t.Context(), &checkers.Run{History: history}, w.Checkers(checkers.Limits{})) {
 			if r.Verdict == checkers.Invalid {
 				t.Errorf("the example of %s: %s", w.Name(), r.Summary)
 			}

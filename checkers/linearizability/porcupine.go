@@ -7,7 +7,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
@@ -77,7 +77,7 @@ func (g *boundedModel) bind(model porcupine.Model) porcupine.Model {
 		}
 		defer func() {
 			if cause := recover(); cause != nil {
-				g.end(fmt.Sprintf("the model failed: %v\n%s", cause, checkers.PanicStack()))
+				g.end(fmt.Sprintf("the model failed: %v\n%s", cause, judging.PanicStack()))
 				ok, next = false, state
 			}
 		}()

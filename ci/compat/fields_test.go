@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/histories/messages"
 	"github.com/capsize-raft/capsize/internal/run/conform"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -74,8 +75,8 @@ func keysOf[T any](file string) (lines []string) {
 // jsonFields returns the fields of the JSON that Capsize writes to files, prints with --json, or serves.
 func jsonFields(t *testing.T) []string {
 	lines := slices.Concat(
-		fieldsOf[harness.Judgement](t, "verdict.json"), fieldsOf[harness.Facts](t, "run.json"),
-		fieldsOf[reports.Digest](t, "digest.json"), fieldsOf[reports.Night](t, "nightly.json"),
+		fieldsOf[harness.Judgement](t, "verdict.json"), fieldsOf[rundir.Facts](t, "run.json"),
+		fieldsOf[rundir.Digest](t, "digest.json"), fieldsOf[reports.Night](t, "nightly.json"),
 		fieldsOf[reports.Power](t, "power.json"), fieldsOf[reports.Comparison](t, "comparison.json"),
 		fieldsOf[histories.Event](t, "history.jsonl"), fieldsOf[invariants.Event](t, "trace.jsonl"),
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),

@@ -81,7 +81,7 @@ var (
 // namedVariables returns the environment variables that the product reads or sets, wherever their names stand.
 func namedVariables(t *testing.T) (lines []string) {
 	for _, below := range []string{
-		"capsizetest", "cli", "clusters", "harness", "internal", "nemesis", "programs", "reports", "simulation", "systems",
+		"capsizetest", "cli", "clusters", "harness", "internal", "nemesis", "reports", "simulation", "systems",
 	} {
 		inspect(t, below, func(dir string, node ast.Node) {
 			match := variableName.FindStringSubmatch(literal(node))

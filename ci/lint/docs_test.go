@@ -115,7 +115,7 @@ func TestTheArchitecturePageDescribesEveryFolder(t *testing.T) {
 func checkerNames(t *testing.T) []string {
 	t.Helper()
 	checks, named := make(map[string]bool), make(map[string]string) // by directory and type
-	for _, dir := range []string{"checkers", "workloads", "harness"} {
+	for _, dir := range []string{"checkers", "internal/checkers", "workloads", "harness"} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, entry fs.DirEntry, err error) error {
 			isForTests := strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "checktest"
 			if err != nil || !strings.HasSuffix(path, ".go") || isForTests {

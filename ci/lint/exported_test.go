@@ -6,17 +6,16 @@ import (
 	"go/token"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// publicDirs are for users, by docs/go.md: each with its exported names, and the packages below some.
-var publicDirs = regexp.MustCompile(
-	`^(capsizetest|harness|nemesis|reports|raftnode/raft|(checkers|docs|histories|simulation|systems|workloads)(/.*)?|` +
-		`internal/run/checks/machines|` + // its callers are compiled into Raft libraries
-		`internal/search/shrink|internal/programs/self)$`) // these two forward released names to internal packages
+// isPublic reports whether a package may export names that nothing else in this module uses. Users import the packages
+// outside of internal, and the callers of package machines are compiled into Raft libraries.
+func isPublic(dir string) bool {
+	return !within(dir, "internal") && !within(dir, "ci") || dir == "internal/run/checks/machines"
+}
 
 // A function or type that no other package uses is not exported. Constants and errors complete those that are used.
 func TestExportedNamesAreUsedElsewhere(t *testing.T) {
@@ -28,10 +27,9 @@ func TestExportedNamesAreUsedElsewhere(t *testing.T) {
 func TestAnExportedNameWithoutAUseIsFound(t *testing.T) {
 	files := make(map[string]*ast.File)
 	for path, text := range map[string]string{
-		"clusters/a/a.go":      "package a; type Shown struct{ Part }; type Part int; type Idle int; func New() Shown; func Lone() {}",
-		"clusters/a/old.go":    "package a\n// Deprecated: use New.\nfunc Old() {}",
-		"clusters/a/a_test.go": "package a; func use() { Lone() }",
-		"clusters/b/b.go":      `package b; import "` + module + `clusters/a"; var _ = a.New()`,
+		"internal/a/a.go":      "package a; type Shown struct{ Part }; type Part int; type Idle int; func New() Shown; func Lone() {}",
+		"internal/a/a_test.go": "package a; func use() { Lone() }",
+		"internal/b/b.go":      `package b; import "` + module + `internal/a"; var _ = a.New()`,
 	} {
 		file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.ParseComments)
 		if err != nil {
@@ -39,7 +37,7 @@ func TestAnExportedNameWithoutAUseIsFound(t *testing.T) {
 		}
 		files[path] = file
 	}
-	if names := unused(files); !slices.Equal(names, []string{"clusters/a.Idle", "clusters/a.Lone"}) {
+	if names := unused(files); !slices.Equal(names, []string{"internal/a.Idle", "internal/a.Lone"}) {
 		t.Errorf("found %v", names)
 	}
 }
@@ -50,11 +48,8 @@ func unused(files map[string]*ast.File) []string {
 	used := make(map[string]bool)
 	for file, tree := range files {
 		dir, dirs := path.Dir(file), importedDirs(tree)
-		if !strings.HasSuffix(file, "_test.go") && tree.Name.Name != "main" && !publicDirs.MatchString(dir) {
+		if !strings.HasSuffix(file, "_test.go") && tree.Name.Name != "main" && !isPublic(dir) {
 			for _, declaration := range tree.Decls {
-				if isDeprecated(declaration) {
-					continue
-				}
 				declare(declaration, func(name string, shows ast.Node) {
 					declared[dir+"."+name] = append(declared[dir+"."+name], shows)
 				})
@@ -90,18 +85,6 @@ func unused(files map[string]*ast.File) []string {
 		}
 	}
 	return names
-}
-
-// isDeprecated reports whether a declaration remains only for users of an earlier release.
-func isDeprecated(declaration ast.Decl) bool {
-	var doc *ast.CommentGroup
-	switch declaration := declaration.(type) {
-	case *ast.FuncDecl:
-		doc = declaration.Doc
-	case *ast.GenDecl:
-		doc = declaration.Doc
-	}
-	return strings.Contains("\n"+doc.Text(), "\nDeprecated: ")
 }
 
 // declare calls each with the functions and types of a declaration, and what they show to others. A type also shows the

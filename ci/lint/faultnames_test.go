@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // It registers the faults.
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // It registers the faults.
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

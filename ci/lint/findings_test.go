@@ -55,7 +55,7 @@ func inspectionsOfEvidence(file *ast.File) (uses []string) {
 	return uses
 }
 
-// harmlessVerdictChanges has the functions outside of package checkers that overwrite a verdict, each with the reason
+// harmlessVerdictChanges has the other functions that overwrite a verdict, each with the reason
 // why no finding is weakened.
 var harmlessVerdictChanges = map[string]string{
 	"internal/run/verdict.waiveNeeds":                        "it leaves every result alone that may be a violation",
@@ -64,6 +64,13 @@ var harmlessVerdictChanges = map[string]string{
 	"internal/foreign/stores.etcdWatches.Check":              "it only changes a valid result",
 	"workloads/ranges.progress.judge":                        "it only changes a valid result",
 	"internal/foreign/stores.etcdRequests.agreesWithWatches": "it sets no verdict of a result",
+}
+
+// deciders compute their own verdicts step by step, before there is any finding.
+var deciders = []string{
+	"checkers/linearizability", "internal/checkers/linearizability", "internal/checkers/elements",
+	"internal/checkers/invariants", "internal/checkers/kafka", "internal/checkers/sessions",
+	"internal/checkers/transactions",
 }
 
 func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
@@ -76,8 +83,7 @@ func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 		for _, function := range weakeningFunctions(file) {
 			function = path.Dir(name) + "." + function
 			used[function] = true
-			// The packages below checkers compute their own verdicts step by step, before there is any finding.
-			isChecker := within(path.Dir(name), "checkers") && !within(path.Dir(name), "checkers/internal")
+			isChecker := slices.ContainsFunc(deciders, func(dir string) bool { return within(name, dir) })
 			if harmlessVerdictChanges[function] == "" && name != "internal/checkers/excuses/excuses.go" && !isChecker {
 				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in internal/checkers/excuses/excuses.go", function)
 			}

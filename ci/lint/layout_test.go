@@ -14,93 +14,94 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
-// mayImport is the layout: a directory, and the directories below it that it may import.
+// mayImport is the layout: a directory, and the directories below it that it may import. A folder in internal counts as
+// part of the public folder with the same name, so the names here lack that prefix.
+//
 // The longest matching prefix counts. A directory may import its own subdirectories. A name that ends with "/." is for
 // one package, without its subdirectories.
 var mayImport = map[string][]string{
-	"mistakes":                      {},
-	"cmd/checker":                   {"cli"},
-	"capsizetest":                   {"internal/virtual", "harness", "reports", "checkers", "systems"},
-	"cmd/raftnode":                  {"programs"},
-	"cmd/agent":                     {"programs"},
-	"cmd/maelstrom-bridge":          {"programs"},
-	"programs":                      {"internal/nemesis/agent", "raftnode", "internal/systems/maelstrom/bridge"},
-	"internal/nemesis/scheduler":    {"nemesis/schedule", "histories"},
-	"internal/simulation/faults":    {"internal/nemesis/scheduler", "nemesis/builtin", "nemesis/schedule", "clusters", "histories"},
-	"cli":                           {"harness", "internal/commands/bisect", "internal/commands/draft", "internal/commands/lab", "internal/deploy", "internal/virtual", "internal/search", "internal/reports/publish", "internal/run", "internal/script", "programs", "mistakes", "reports", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"internal/lockstep":             {},
-	"harness":                       {"internal/lockstep", "internal/commands/bisect", "internal/deploy", "internal/virtual", "internal/simulation/reference", "internal/search", "internal/foreign", "internal/reports/publish", "internal/run", "internal/script", "raftnode/kv", "mistakes", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"internal/deploy":               {"internal/run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
-	"internal/commands/bisect":      {"harness", "internal/search", "internal/deploy", "internal/reports/publish", "internal/run", "reports", "internal/systems/command", "internal/clusters/scratch"},
-	"internal/commands/lab":         {"internal/deploy/build", "internal/reports/publish", "internal/run/rundir", "internal/script", "internal/search/subtests", "internal/search/tally", "reports", "internal/clusters/scratch"},
-	"internal/search/subtests":      {"internal/run/rundir", "internal/script/checklist", "internal/search/tally"},
-	"internal/commands/draft":       {"internal/systems/command"},
-	"internal/deploy/build":         {"systems", "clusters"},
-	"internal/virtual":              {"internal/deploy/build", "internal/adapters", "internal/simulation/faults", "internal/simulation/network", "internal/run", "checkers", "workloads", "internal/nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation":                    {"internal/search", "internal/reports/publish", "internal/run", "internal/script", "raftnode", "reports", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
-	"internal/simulation/reference": {"internal/simulation/faults", "internal/run", "internal/script", "internal/adapters", "raftnode", "checkers", "workloads", "nemesis/builtin", "nemesis/schedule", "systems", "clusters", "histories"},
-	"internal/search/.":             {"harness", "internal/search", "internal/deploy", "internal/virtual", "internal/reports/publish", "internal/run", "internal/script", "mistakes", "reports", "checkers", "nemesis", "systems", "histories"},
-	"internal/search/trial":         {"harness", "internal/search/tally", "internal/reports/publish", "internal/run", "reports", "checkers", "nemesis/schedule", "histories"},
-	"internal/commands/repeat":      {"harness", "internal/search/tally", "internal/virtual", "internal/reports/publish", "internal/run", "reports"},
-	"internal/search/subject":       {"harness", "internal/search/coverage", "internal/search/explore", "internal/search/trial", "internal/virtual", "internal/run", "internal/script", "reports", "checkers", "nemesis", "histories"},
-	"internal/search/sources":       {"harness", "internal/search/explore", "internal/search/nearby", "internal/search/subject", "internal/search/trial", "internal/run", "internal/script", "reports", "nemesis/schedule", "histories"},
-	"internal/search":               {"internal/run/aside", "internal/run/evidence", "internal/run/recurrence", "internal/run/rundir", "internal/run/timeline", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
-	"internal/foreign":              {"internal/checks", "internal/run/verdict", "internal/run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"reports":                       {"internal/script/checklist", "internal/run/causes", "internal/run/evidence", "internal/run/follow", "internal/run/recurrence", "internal/run/rundir", "internal/run/story", "internal/run/timeline", "internal/run/verdict", "checkers", "histories"},
-	"internal/run":                  {"internal/script", "internal/checks", "internal/systems/listed", "workloads", "checkers", "nemesis/builtin", "internal/nemesis/maintenance", "internal/nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"internal/script":               {"internal/run/clientloop", "internal/run/clock", "internal/run/evidence", "internal/run/follow", "internal/run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"systems":                       {"internal/adapters", "raftnode/kv", "clusters", "mistakes", "histories"},
-	"internal/adapters":             {"raftnode/kv", "mistakes", "histories"},
-	"internal/systems/listed":       {"clusters"},
-	"internal/reports/publish":      {"reports", "internal/run/rundir", "nemesis/schedule"},
-	"checkers":                      {"histories"},
-	"internal/checks":               {"checkers", "histories"},
-	"workloads":                     {"internal/checks", "checkers", "histories"},
-	"nemesis":                       {"internal/nemesis/scheduler", "clusters", "mistakes", "histories"},
-	"internal/nemesis/network":      {"internal/nemesis/control", "nemesis/schedule", "internal/nemesis/agent", "clusters"},
-	"internal/nemesis/membership":   {"internal/nemesis/catalog", "nemesis/schedule", "clusters", "histories"},
-	"internal/nemesis/maintenance":  {"nemesis/schedule", "mistakes"},
-	"internal/nemesis/processes":    {"internal/nemesis/control", "internal/nemesis/agent", "clusters"},
-	"internal/nemesis/control":      {"internal/nemesis/agent", "clusters"},
-	"internal/nemesis/catalog":      {"nemesis/schedule", "clusters", "histories"},
-	"nemesis/builtin":               {"internal/nemesis/catalog"},
-	"nemesis/schedule":              {"mistakes", "histories"},
-	"internal/nemesis/agent":        {"internal/lockstep/guest", "clusters"},
-	"clusters":                      {},
-	"internal/clusters/local":       {"internal/lockstep/guest", "clusters"},
-	"histories":                     {"mistakes"},
-	"raftnode":                      {},
-	"raftnode/raft":                 {},
-	"raftnode/wal":                  {"raftnode/files"},
-	"raftnode/kv":                   {},
-	"raftnode/files":                {},
-	"raftnode/snap":                 {"raftnode/files"},
-	"raftnode/internal/varint":      {},
-	"raftnode/disk":                 {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
-	"ci":                            {},
-	"ci/internal/image":             {"internal/clusters/docker"},
-	"ci/soak":                       {"harness", "reports"},
-	"ci/habits":                     {"internal/programs/raftnode"},
-	"ci/bench/linearizability":      {"ci/bench/internal", "checkers", "histories"},
-	"ci/bench/explore":              {"ci/bench/internal", "reports"},
-	"ci/bench/planted":              {"ci/bench/internal", "ci/internal/libraryedit", "internal/commands/bisect", "reports"},
-	"ci/bench/simulate":             {"harness", "internal/virtual"},
-	"ci/bench/report":               {"ci/bench/internal", "internal/base/browser", "histories"},
-	"ci/bench/histories":            {"ci/bench/internal", "histories"},
-	"ci/bench/internal":             {"histories"},
+	"cmd":         {"programs"},
+	"cmd/checker": {"cli"},
+	"capsizetest": {"harness", "search", "virtual"},
+	"cli":         {"commands", "search", "harness", "virtual", "deploy", "reports", "run", "script", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"commands":    {"search", "harness", "virtual", "deploy", "reports", "run", "script", "programs", "checkers", "systems", "clusters", "histories"},
+
+	"search/.":       {"harness", "search", "deploy", "virtual", "run", "script", "reports", "checkers", "nemesis", "systems", "histories"},
+	"search/trial":   {"harness", "search/tally", "run", "reports", "checkers", "nemesis/schedule", "histories"},
+	"search/shrink":  {"harness", "search/minimize", "run", "reports", "checkers", "nemesis/schedule", "histories"},
+	"search/subject": {"harness", "search/coverage", "search/explore", "search/trial", "virtual", "run", "script", "reports", "checkers", "nemesis", "histories"},
+	"search/sources": {"harness", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "reports", "nemesis/schedule", "histories"},
+	"harness":        {"lockstep", "deploy", "virtual", "simulation/reference", "search", "foreign", "run", "script", "raftnode/kv", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"search":         {"run/aside", "run/evidence", "run/recurrence", "run/rundir", "run/timeline", "script/checklist", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
+
+	"deploy":               {"run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"deploy/build":         {"systems", "clusters"},
+	"virtual":              {"deploy/build", "simulation/faults", "simulation/network", "run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":           {"search", "run", "script", "raftnode", "reports", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation/faults":    {"nemesis/scheduler", "nemesis/catalog", "nemesis/schedule", "clusters", "histories"},
+	"simulation/reference": {"simulation/faults", "run", "script", "raftnode", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
+	"lockstep":             {},
+	"programs":             {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
+
+	"foreign":         {"run/verdict", "run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
+	"reports":         {"script/checklist", "run/causes", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
+	"reports/publish": {"reports", "run/rundir", "nemesis/schedule"},
+	"run":             {"script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"run/conform":     {"run", "workloads", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"script":          {"run/clientloop", "run/clock", "run/evidence", "run/follow", "run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
+
+	"systems":   {"raftnode/kv", "clusters", "histories"},
+	"workloads": {"checkers", "histories"},
+	"checkers":  {"histories"},
+	"histories": {},
+
+	"nemesis":             {"clusters", "histories"},
+	"nemesis/scheduler":   {"nemesis/schedule", "histories"},
+	"nemesis/network":     {"nemesis/control", "nemesis/schedule", "nemesis/agent", "clusters"},
+	"nemesis/membership":  {"nemesis/catalog", "nemesis/schedule", "clusters", "histories"},
+	"nemesis/maintenance": {"nemesis/schedule"},
+	"nemesis/processes":   {"nemesis/control", "nemesis/agent", "clusters"},
+	"nemesis/control":     {"nemesis/agent", "clusters"},
+	"nemesis/catalog":     {"nemesis/schedule", "clusters", "histories"},
+	"nemesis/schedule":    {"histories"},
+	"nemesis/agent":       {"lockstep/guest", "clusters"},
+	"clusters":            {},
+	"clusters/local":      {"lockstep/guest", "clusters"},
+
+	"raftnode":                 {},
+	"raftnode/raft":            {},
+	"raftnode/wal":             {"raftnode/files"},
+	"raftnode/kv":              {},
+	"raftnode/files":           {},
+	"raftnode/snap":            {"raftnode/files"},
+	"raftnode/internal/varint": {},
+	"raftnode/disk":            {"raftnode/files", "raftnode/internal/varint", "raftnode/raft", "raftnode/snap", "raftnode/wal"},
+
+	"ci":                       {},
+	"ci/internal/image":        {"clusters/docker"},
+	"ci/soak":                  {"harness", "deploy/build", "reports", "run/rundir"},
+	"ci/habits":                {"programs/raftnode"},
+	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
+	"ci/bench/explore":         {"ci/bench/internal", "reports"},
+	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "commands/bisect", "reports"},
+	"ci/bench/simulate":        {"harness", "virtual"},
+	"ci/bench/report":          {"ci/bench/internal", "histories"},
+	"ci/bench/histories":       {"ci/bench/internal", "histories"},
+	"ci/bench/internal":        {"histories"},
 }
 
 // lowestGroups lie below all other directories, which may therefore import them without an entry in mayImport. Each of
 // them may import only those before it.
-var lowestGroups = []string{"internal/base", "internal/faults", "internal/nodes", "internal/findings", "internal/instrument"}
+var lowestGroups = []string{"base", "faults", "nodes", "findings", "instrument"}
 
 const module = "github.com/capsize-raft/capsize/"
 
@@ -139,23 +140,17 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 	}
 }
 
-// folderOf returns the top-level folder of a package. Each group in internal counts as a folder of its own.
+// folderOf returns the top-level folder of a directory in mayImport.
 func folderOf(dir string) string {
-	aboveHarness := []string{"internal/commands/bisect", "internal/search/.", "internal/search/trial", "internal/commands/repeat", "internal/search/subject", "internal/search/sources"}
-	if slices.Contains(aboveHarness, dir) { // These lie between harness.Run and the public names in internal/commands/hunt.
+	aboveHarness := []string{"search/.", "search/trial", "search/shrink", "search/subject", "search/sources"}
+	if slices.Contains(aboveHarness, dir) { // These call harness.Run, which uses the other packages of search.
 		return "harness"
 	}
-	if dir == "internal/nemesis/scheduler" { // it would be in nemesis/internal, if internal/simulation/faults could import it there
-		return "nemesis"
+	folder, _, _ := strings.Cut(dir, "/")
+	if folder == "script" { // It lies within a run: below its phases, and above its clock.
+		return "run"
 	}
-	if strings.HasPrefix(dir, "internal/script") { // it lies within a run: below its phases, and above its clock
-		return "internal/run"
-	}
-	parts := strings.Split(dir, "/")
-	if parts[0] == "internal" {
-		return path.Join(parts[:2]...)
-	}
-	return parts[0]
+	return folder
 }
 
 // folderCycle returns top-level folders that a layout lets import each other, directly or through others.
@@ -194,7 +189,7 @@ func TestNoTopLevelFoldersImportEachOther(t *testing.T) {
 	if cycle := folderCycle(mayImport); cycle != nil {
 		t.Errorf("the layout allows %s", strings.Join(cycle, " to import "))
 	}
-	for from, to := range map[string]string{"simulation": "harness", "internal/nemesis/agent": "internal/programs/self", "histories": "internal/run/rundir"} {
+	for from, to := range map[string]string{"simulation": "harness", "nemesis/agent": "programs/agent", "histories": "run/rundir"} {
 		wrong := maps.Clone(mayImport)
 		wrong[from] = []string{to}
 		if folderCycle(wrong) == nil {
@@ -206,7 +201,7 @@ func TestNoTopLevelFoldersImportEachOther(t *testing.T) {
 func TestTheLayoutNamesDirectoriesThatExist(t *testing.T) {
 	for from, below := range mayImport {
 		for _, dir := range append(below, from) {
-			if info, err := os.Stat(filepath.Join("../..", dir)); err != nil || !info.IsDir() {
+			if !files.Exists(filepath.Join("../..", dir)) && !files.Exists(filepath.Join("../../internal", dir)) {
 				t.Errorf("%s: no directory %s", from, dir)
 			}
 		}
@@ -232,6 +227,8 @@ func TestTheLayoutRefusesUpwardImports(t *testing.T) {
 }
 
 func allowed(from, to string) bool {
+	from = strings.TrimPrefix(from, "internal/")
+	to = strings.TrimPrefix(to, "internal/")
 	if at := slices.IndexFunc(lowestGroups, func(group string) bool { return within(to, group) }); at >= 0 {
 		return !slices.ContainsFunc(lowestGroups[:at], func(group string) bool { return within(from, group) })
 	}

@@ -13,7 +13,7 @@ import (
 func TestSimulationImportsFewModulesAndNoInfrastructure(t *testing.T) {
 	const maxModules = 20
 	infrastructure := regexp.MustCompile(`(?i)docker|moby|containerd|ssh|sftp|goph|x/crypto|fuse|nats|telemetry|prometheus|nftables`)
-	realRuns := regexp.MustCompile(`^` + module + `(harness|programs|internal/nemesis/agent|internal/nemesis/control|clusters/|systems/)`)
+	realRuns := regexp.MustCompile(`^` + module + `(harness|internal/(programs|nemesis/(agent|control)|clusters/|systems/(command|etcd|library)))`)
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}", "./simulation")
 	list.Dir = "../.."
 	out, err := list.Output()

@@ -98,7 +98,7 @@ var (
 	otherSource = regexp.MustCompile(`^(verdict\.adviceOn\w+|tally\.(depthOf|qualified)|repeat\.Shortfall|` +
 		`reports\.(uncompared|unreached|doubts|left))$`)
 	// notePrefix matches a text that is printed as a note, or as the summary of a skipped checker.
-	notePrefix = regexp.MustCompile(`^(note|warning): |^(checkers\.|check\.)?NotChecked$`)
+	notePrefix = regexp.MustCompile(`^(note|warning): |^(checkers\.)?NotChecked$`)
 	need       = regexp.MustCompile(`^Need[A-Z]`)
 	sentence   = regexp.MustCompile(`[a-zA-Z]{2},? [a-z]|[a-z] [a-z]{2}`)
 )

@@ -19,19 +19,6 @@ var notSet = map[string]bool{
 	"raftnode/disk.Options.AllocateBytes":                true,
 	"internal/systems/raftnode.Options.Tick":             true,
 	"internal/checkers/invariants.Options.LivenessBound": true,
-	// The command line and package regress set these through the alias hunt.Exploration.
-	"internal/search.Options.Plan":        true,
-	"internal/search.Options.Budget":      true,
-	"internal/search.Options.RulesBudget": true,
-	"internal/search.Options.Shrink":      true,
-	"internal/search.Options.Tests":       true,
-	"internal/search.Options.Collect":     true,
-	"internal/search.Options.Near":        true,
-	"internal/search.Options.Base":        true,
-	"internal/search.Options.Counts":      true,
-	"internal/search.Options.Out":         true,
-	"internal/search.Options.Terminal":    true,
-	"internal/search.Options.Progress":    true,
 	// Released. The checker itself sets Maintenance, which can have several actions.
 	"nemesis.Config.Maintain": true,
 	// The simulations of the reference node have one clock for all nodes.

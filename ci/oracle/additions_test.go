@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
@@ -124,7 +124,7 @@ var additions = map[string]func(*run){
 	},
 	"key serve-within": func(r *run) {
 		if r.options.QuorumServes == nil {
-			r.options.QuorumServes = &checkers.QuorumServes{Bound: time.Minute}
+			r.options.QuorumServes = &service.QuorumServes{Bound: time.Minute}
 		}
 	},
 	"key known": func(r *run) {

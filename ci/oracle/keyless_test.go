@@ -61,17 +61,17 @@ func judgeTotals(h history) truth {
 	}))
 }
 
-// service is a system that answers one kind of request, and has nothing to read at the end.
-type service struct {
+// singleRequest is a system that answers one kind of request, and has nothing to read at the end.
+type singleRequest struct {
 	f    string
 	last int64
 }
 
 func services(f string) func(*rand.Rand) system {
-	return func(*rand.Rand) system { return &service{f: f} }
+	return func(*rand.Rand) system { return &singleRequest{f: f} }
 }
 
-func (s *service) next(int) *operation {
+func (s *singleRequest) next(int) *operation {
 	if s.f == "generate" {
 		return &operation{f: s.f}
 	}
@@ -79,7 +79,7 @@ func (s *service) next(int) *operation {
 	return &operation{f: s.f, input: histories.Int(s.last)}
 }
 
-func (s *service) execute(op *operation) answer {
+func (s *singleRequest) execute(op *operation) answer {
 	if s.f == "generate" {
 		s.last++
 		return result(histories.Int(s.last))
@@ -87,7 +87,7 @@ func (s *service) execute(op *operation) answer {
 	return result(op.input)
 }
 
-func (*service) finalReads() []*operation { return nil }
+func (*singleRequest) finalReads() []*operation { return nil }
 
 func judgeIdentifiers(h history) truth {
 	seen := make(map[int64]bool)

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/load"
 )
 
@@ -92,8 +93,8 @@ func (c *comparison) compare(h history, seed uint64, what string) (truth, checke
 	want := c.workload.oracle(h)
 	run := &checkers.Run{Nodes: nodes, History: h.events()}
 	all := c.workload.checkers(c.t)
-	results := checkers.JudgeAll(c.t.Context(), run, all)
-	got := checkers.Overall(results)
+	results := judging.JudgeAll(c.t.Context(), run, all)
+	got := judging.Overall(results)
 	fits := map[truth]bool{
 		correct: got != checkers.Invalid, violation: got == checkers.Invalid, undecidable: got != checkers.Valid,
 	}[want]

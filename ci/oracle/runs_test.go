@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
@@ -261,7 +261,7 @@ var violations = map[string]func(*run){
 	},
 	"a node that does not recover": func(r *run) { r.timeOut("n3", 2, 12, true) },
 	"a quorum that does not serve": func(r *run) {
-		r.options.QuorumServes = &checkers.QuorumServes{Bound: 3 * time.Second}
+		r.options.QuorumServes = &service.QuorumServes{Bound: 3 * time.Second}
 		r.truth = r.truth.where(func(op *operation) bool { return !op.isFinal }) // the fault must come before them
 		r.recorded = r.recorded[:len(r.truth)]
 		r.fault("pause", "n3", 2*time.Second, 12*time.Second)

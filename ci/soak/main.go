@@ -22,6 +22,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -75,7 +76,7 @@ func soak(ctx context.Context, o options) (harness.Status, error) {
 	for i := range m.Tests {
 		m.Tests[i].Repetitions = max(1, (o.runs+len(tests)-1)/len(tests))
 	}
-	checker, err := build(ctx, o.store)
+	checker, err := buildPrograms(ctx, o.store)
 	if err != nil {
 		return harness.StatusFailed, err
 	}
@@ -92,9 +93,9 @@ func soak(ctx context.Context, o options) (harness.Status, error) {
 	return c.status(o.undecided), nil
 }
 
-// build builds the programs of cmd/ into one directory, where the checker looks for the others.
-func build(ctx context.Context, store string) (checker string, err error) {
-	root, err := harness.SourceRoot()
+// buildPrograms builds the programs of cmd/ into one directory, where the checker looks for the others.
+func buildPrograms(ctx context.Context, store string) (checker string, err error) {
+	root, err := build.SourceRoot()
 	if err != nil {
 		return "", err
 	}
@@ -106,11 +107,11 @@ func build(ctx context.Context, store string) (checker string, err error) {
 		return "", err
 	}
 	for _, program := range []string{"agent", "raftnode", "maelstrom-bridge"} {
-		if _, err := harness.BuildProgram(ctx, root, program, filepath.Join(bin, program)); err != nil {
+		if _, err := build.Command(ctx, root, program, filepath.Join(bin, program)); err != nil {
 			return "", err
 		}
 	}
-	return harness.BuildProgram(ctx, root, "checker", filepath.Join(bin, "checker"))
+	return build.Command(ctx, root, "checker", filepath.Join(bin, "checker"))
 }
 
 // load keeps threads busy every other minute until ctx ends.

@@ -14,13 +14,13 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/reports/causes"
 )
 
 // audit compares the statements of many reports with the facts of their runs.
@@ -128,7 +128,7 @@ func (r *reading) failure() {
 		Started: r.run.Started, Nodes: r.run.Nodes, History: r.run.History, Faults: r.run.Faults,
 	}, evidence.Deciding(r.run.Verdict, r.run.Results))
 	at := cause.At
-	if at == causes.Untimed || finding.Stall != nil {
+	if at == histories.Forever || finding.Stall != nil {
 		at = r.facts.until
 	}
 	if finding.Conflict != nil && strings.Contains(cause.Text, "last status") {

@@ -30,7 +30,9 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/mutants"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
@@ -131,7 +133,7 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
 	testenv.Nightly(t)
 	const minRuns = 300
-	root, err := harness.SourceRoot()
+	root, err := build.SourceRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,8 +216,8 @@ func (m maker) simulateMutants(names []string) {
 	}
 	simulated := simulatedRules()
 	for i, mutant := range power.Mutants {
-		command := cmp.Or(mutant.Virtual.Repeat, reports.ShellWord(m.checker)+" simulate --seed="+strconv.Itoa(i+1))
-		place := fmt.Sprintf(" --runs=%s --name=%s", reports.ShellWord(filepath.Join(m.dir, "mutants")), mutant.Name)
+		command := cmp.Or(mutant.Virtual.Repeat, words.Shell(m.checker)+" simulate --seed="+strconv.Itoa(i+1))
+		place := fmt.Sprintf(" --runs=%s --name=%s", words.Shell(filepath.Join(m.dir, "mutants")), mutant.Name)
 		m.run(m.root, "sh", "-c", command+place)
 		// The test of a rule replaces the workload and the faults.
 		program, _, _ := strings.Cut(command, " simulate")

@@ -8,6 +8,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -19,11 +22,11 @@ import (
 func (a *audit) addVariants(ctx context.Context, valid *reports.Run) error {
 	valid = withEqualTimes(valid)
 	register := &linearizability.Checker{Object: linearizability.Register}
-	liveness := &checkers.Liveness{Bound: time.Second}
+	liveness := &service.Liveness{Bound: time.Second}
 	variants := []*reports.Run{
 		judged(ctx, valid, withoutLeader(valid), liveness), judged(ctx, valid, withDeadNode(valid), liveness),
 		judged(ctx, valid, withRefusingNode(valid), liveness), judged(ctx, valid, withFailedKey(valid), register),
-		judged(ctx, valid, withIdleClients(valid), new(checkers.Availability)),
+		judged(ctx, valid, withIdleClients(valid), new(statistics.Availability)),
 		judged(ctx, valid, withMissedPolls(valid), liveness),
 	}
 	for _, read := range chosenReads(valid.History) {
@@ -74,8 +77,8 @@ func chosenReads(history []histories.Event) []int {
 func judged(ctx context.Context, valid *reports.Run, history []histories.Event, c checkers.Checker) *reports.Run {
 	r := *valid
 	r.History = history
-	r.Results = checkers.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: history}, []checkers.Checker{c})
-	r.Verdict = string(checkers.Overall(r.Results))
+	r.Results = judging.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: history}, []checkers.Checker{c})
+	r.Verdict = string(judging.Overall(r.Results))
 	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	r.Title, r.Kind = reports.TitleOf(&r)
 	return &r

@@ -8,6 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -55,8 +57,8 @@ func (v view) of(ctx context.Context, whole *reports.Run) *reports.Run {
 		return false
 	})
 	blind := &checkers.Run{Nodes: r.Nodes, History: r.History, Faults: r.Faults}
-	r.Results = append(r.Results, checkers.JudgeAll(ctx, blind, []checkers.Checker{new(checkers.Leaders)})...)
-	r.Verdict = string(checkers.Overall(r.Results))
+	r.Results = append(r.Results, judging.JudgeAll(ctx, blind, []checkers.Checker{new(consensus.Leaders)})...)
+	r.Verdict = string(judging.Overall(r.Results))
 	r.Headline = verdict.Headline(r.Verdict, r.Results)
 	r.Title, r.Kind = reports.TitleOf(&r)
 	return &r

@@ -38,7 +38,7 @@ func (m memberSystem) Joining(node, through string) clusters.Process {
 func (d *Deployment) addMembership(survey schedule.Survey) {
 	own := append(phases.Abilities(d.System.Name(), &d.Can),
 		phases.SystemAbility(schedule.Failpoints, d.Can.Failpoints != nil, d.System.Name()+" has no failpoints here"),
-		agent.Ability{Name: schedule.Upgrades, How: "another program"})
+		faultspec.Ability{Name: schedule.Upgrades, How: "another program"})
 	for node := range survey {
 		survey[node] = slices.Concat(survey[node], own)
 	}

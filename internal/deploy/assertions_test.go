@@ -7,6 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/clusters/local"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -26,7 +28,7 @@ func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {
 	}
 	assertionCheckers := func() []checkers.Checker {
 		all := verdict.Checkers(&rundir.Run{Assertions: rundir.AssertionFiles(dir, nodes)}, verdict.Options{})
-		return slices.DeleteFunc(all, func(c checkers.Checker) bool { _, ok := c.(*checkers.Assertions); return !ok })
+		return slices.DeleteFunc(all, func(c checkers.Checker) bool { _, ok := c.(*processes.Assertions); return !ok })
 	}
 	if len(assertionCheckers()) != 0 {
 		t.Error("a system without assertions has a line in the report")
@@ -46,7 +48,7 @@ func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {
 	if len(files) != 1 || len(files["n2"]) != 2 {
 		t.Fatalf("collected: %v", files)
 	}
-	results := checkers.JudgeAll(t.Context(), &checkers.Run{Assertions: files}, assertionCheckers())
+	results := judging.JudgeAll(t.Context(), &checkers.Run{Assertions: files}, assertionCheckers())
 	if len(results) != 1 || results[0].Verdict != checkers.Invalid {
 		t.Errorf("%+v", results)
 	}

@@ -19,8 +19,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -167,7 +169,7 @@ func (d *Deployment) Process(node string) clusters.Process {
 func (d *Deployment) prepare(process clusters.Process) clusters.Process {
 	process = withAssertions(process)
 	process = launch.Prepare(&d.plan.Plan, process, &d.Can, d.schedule.Steps)
-	process.Clock = d.schedule.Needs(agent.Clocks)
+	process.Clock = d.schedule.Needs(faultspec.Clocks)
 	process.Disk = d.schedule.Needs(agent.Disks)
 	process.MakesData = process.MakesData || d.plan.Limits.CreatesData
 	process.Generation = d.generation()
@@ -206,7 +208,7 @@ func (d *Deployment) exited(node string, exit agent.Exited) {
 		d.record.Note("%s", event.Error)
 		return
 	}
-	cause, _ := checkers.CauseOf(exit.Tail)
+	cause, _ := crashes.Reason(exit.Tail)
 	d.Phases.Starter.EarlyExits.Add(exit.Status, cause)
 	select {
 	case d.died <- nodeExit{node, exit}: // startNodes reports it

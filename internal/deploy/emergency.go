@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -143,7 +144,7 @@ func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []hist
 
 // withoutLearners makes a node that joins a voter at once.
 type withoutLearners struct {
-	nemesis.Members
+	membership.System
 	limits clusters.MemberLimits
 }
 

@@ -11,10 +11,10 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -160,7 +160,7 @@ func (d *Deployment) pauseForInspection(ctx context.Context) {
 	}
 	active := cmp.Or(strings.Join(d.injector.Active(), ", "), "none")
 	d.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", d.plan.Hold, active)
-	control.Sleep(ctx, d.plan.Hold)
+	wait.Sleep(ctx, d.plan.Hold)
 }
 
 // Heal heals all faults, also after an interruption.
@@ -173,7 +173,7 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 	defer cancel()
 	healErr := d.injector.HealAll(healing)
 	if healErr != nil {
-		_, stalled := control.Stalled(healErr)
+		_, stalled := stall.Is(healErr)
 		if !stalled && !d.crashed() && !d.isLost("") && !d.Phases.KnownLogs.HasEndedTest() {
 			return false, rundir.WithKind(rundir.NemesisFailed, healErr)
 		}
@@ -221,19 +221,19 @@ func (d *Deployment) condition() probe.Condition {
 	return probe.NoViolationYet
 }
 
-// unlessBroken returns a function like wait that gives up soon after the cluster is broken.
-func (d *Deployment) unlessBroken(wait func(context.Context, string) error) func(context.Context, string) error {
+// unlessBroken returns a function like await that gives up soon after the cluster is broken.
+func (d *Deployment) unlessBroken(await func(context.Context, string) error) func(context.Context, string) error {
 	return func(ctx context.Context, node string) error {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		go func() {
-			for control.Sleep(ctx, phases.BrokenLimit) {
+			for wait.Sleep(ctx, phases.BrokenLimit) {
 				if d.condition() == probe.Broken {
 					cancel()
 				}
 			}
 		}()
-		err := wait(ctx, node)
+		err := await(ctx, node)
 		if err != nil && ctx.Err() != nil && d.condition() == probe.Broken {
 			return stall.ErrStopped
 		}

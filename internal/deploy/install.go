@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/programs"
@@ -82,7 +83,7 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 	}
 	if system.Process(cluster, cluster.Nodes()[0]).Data == "" {
 		why := system.Name() + " names no data directory (data in a system file)"
-		survey = survey.Without(agent.Disks, why).Without(agent.DataFiles, why)
+		survey = survey.Without(agent.Disks, why).Without(faultspec.DataFiles, why)
 		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)
 	}
 	if d.plan.Upgrades {

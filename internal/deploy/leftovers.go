@@ -10,10 +10,11 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/internal/base/announce"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/docker"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // leftovers describes what each active run of this process would leave behind if the process ended now, by run ID.
@@ -47,12 +48,12 @@ func (d *Deployment) clearLeftovers() {
 func (d *Deployment) describeLeftovers() string {
 	switch d.plan.Cluster {
 	case "docker":
-		return fmt.Sprintf("containers and network capsize-%s: %s clean", d.record.ID, reports.Program())
+		return fmt.Sprintf("containers and network capsize-%s: %s clean", d.record.ID, self.Command())
 	case "kubernetes":
 		return fmt.Sprintf("pods of run %s, which expire within two minutes", d.record.ID)
 	case "ssh":
 		var command strings.Builder
-		command.WriteString(reports.Program() + " clean --hosts " + reports.ShellWord(strings.Join(d.plan.SSHHosts, ",")))
+		command.WriteString(self.Command() + " clean --hosts " + words.Shell(strings.Join(d.plan.SSHHosts, ",")))
 		for _, flag := range [][2]string{
 			{"ssh-key", d.plan.SSHKey}, {"ssh-known-hosts", d.plan.SSHKnownHosts}, {"ssh-config", d.plan.SSHConfig},
 		} {
@@ -65,7 +66,7 @@ func (d *Deployment) describeLeftovers() string {
 		return fmt.Sprintf("directories of run %s on its hosts: %s", d.record.ID, command.String())
 	default:
 		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", d.record.Dir.Cluster(),
-			reports.Program(), rundir.ShellPath(d.plan.Runs))
+			self.Command(), rundir.ShellPath(d.plan.Runs))
 	}
 }
 
@@ -87,5 +88,5 @@ func AnnounceRemains(ctx context.Context) {
 		listed += fmt.Sprintf(" and %d more", len(names)-maxNames)
 	}
 	announce.Note(ctx, fmt.Sprintf("killed runs have left the containers %s; to remove them: %s clean", listed,
-		reports.Program()))
+		self.Command()))
 }

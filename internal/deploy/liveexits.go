@@ -7,11 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
@@ -24,7 +27,7 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 	exit := &histories.Exit{Code: report.Code, Signal: report.Signal, Tail: report.Tail}
 	if nodes := d.nodeCheck.Load(); nodes != nil {
 		now := d.record.Recorder.Elapsed()
-		exit.Excuse = nodes.input(nil).ExcuseForExit(node, now, exit)
+		exit.Excuse = excuses.ForExit(nodes.input(nil), node, now, exit)
 		mustRun := slices.Contains(d.Phases.Env.Observer.EmptyNodes(), node)
 		if broken := nodes.explains(now); exit.Excuse == "" && broken != "" && !mustRun {
 			exit.Excuse = "after " + broken + ", which a correct system may not survive"
@@ -34,7 +37,7 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 		exit.Excuse = knownlogs.ExitExcuse
 	}
 	release := d.releases.starting(node)
-	cause, crash := checkers.CauseOf(exit.Tail)
+	cause, crash := crashes.Reason(exit.Tail)
 	endsLog := len(exit.Tail) > 0 && cause == strings.TrimSpace(exit.Tail[len(exit.Tail)-1])
 	if !crash && endsLog && release == "" { // a program that does not start has logged little else
 		cause = ""
@@ -68,7 +71,7 @@ func (d *Deployment) watchCrashes(ctx context.Context) {
 	}) {
 		return
 	}
-	_ = control.Parallel(d.Cluster.Nodes(), func(node string) error {
+	_ = each.Do(d.Cluster.Nodes(), func(node string) error {
 		process := d.Process(node).Name
 		recordCrashes(ctx, d.record.Recorder, node, func(ctx context.Context, from int64) (agent.LinesReply, error) {
 			return control.Call(ctx, d.Controller, node, agent.Lines{Process: process, From: from})
@@ -88,11 +91,11 @@ func recordCrashes(
 	record := func(f, line string) {
 		observer.Record(recorder, histories.Event{F: f, Node: node, Error: line, Since: since})
 	}
-	crashes := 0
-	for more := true; more && crashes < maxCrashesPerNode; {
-		more = control.Sleep(ctx, crashPoll)
+	found := 0
+	for more := true; more && found < maxCrashesPerNode; {
+		more = wait.Sleep(ctx, crashPoll)
 		poll, cancel := context.WithTimeout(context.WithoutCancel(ctx), crashReadTimeout)
-		for reads := 0; reads < maxReadsPerPoll && crashes < maxCrashesPerNode; reads++ {
+		for reads := 0; reads < maxReadsPerPoll && found < maxCrashesPerNode; reads++ {
 			asked := recorder.Elapsed()
 			reply, err := read(poll, next)
 			if err != nil {
@@ -108,15 +111,15 @@ func recordCrashes(
 			for _, line := range reply.Lines {
 				since = max(since, sizes.before(offset))
 				offset = min(offset+int64(len(line))+1, next)
-				if checkers.EndsProcess(line) {
-					crashes++
+				if crashes.EndsProcess(line) {
+					found++
 					record(histories.CrashLogged, fmt.Sprintf("%.200s", line))
 				}
 			}
 		}
 		cancel()
 	}
-	if crashes < maxCrashesPerNode { // Further crashes have no time, so they are not excused by whichever fault follows.
+	if found < maxCrashesPerNode { // Further crashes have no time, so they are not excused by whichever fault follows.
 		record(histories.LogRead, "")
 	}
 }

@@ -10,10 +10,13 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
@@ -22,9 +25,9 @@ import (
 type nodeCheck struct {
 	d       *Deployment
 	started time.Time
-	links   *scratch.Dir         // has links to the traces of each node
-	traces  *checkers.LiveTraces // nil: the system has none, or they are no longer checked
-	skipped []string             // parts that are no longer checked
+	links   *scratch.Dir       // has links to the traces of each node
+	traces  *traces.LiveTraces // nil: the system has none, or they are no longer checked
+	skipped []string           // parts that are no longer checked
 
 	mu     sync.Mutex
 	events []histories.Event // all but those of clients, and the first of these
@@ -44,9 +47,9 @@ func newNodeCheck(d *Deployment) *nodeCheck {
 	if d.Can.Artifacts == nil || !d.onThisMachine() || d.plan.Known.HasAnomalies() {
 		return n
 	}
-	n.traces = checkers.NewLiveTraces()
+	n.traces = traces.NewLiveTraces()
 	if d.sharesClock() {
-		n.traces = checkers.NewOrderedLiveTraces(d.clock.steady)
+		n.traces = traces.NewOrderedLiveTraces(d.clock.steady)
 	}
 	var err error
 	n.links, err = scratch.New(os.TempDir(), cleanup.TracesPrefix)
@@ -99,7 +102,7 @@ func (n *nodeCheck) run(ctx context.Context, raise func(checkers.Alarm)) {
 	for _, check := range []func(context.Context) (checkers.Alarm, bool){n.checkEvents(), foundTwice(n.checkTraces)} {
 		loops.Go(func() {
 			pause := nodeCheckInterval
-			for control.Sleep(ctx, pause) {
+			for wait.Sleep(ctx, pause) {
 				began := time.Now()
 				if alarm, found := check(ctx); found && ctx.Err() == nil {
 					raise(alarm)
@@ -133,9 +136,9 @@ func foundTwice(
 // call: the harness may report the loss of a host later than an exit that the loss explains.
 func (n *nodeCheck) checkEvents() func(context.Context) (checkers.Alarm, bool) {
 	suspected := false
-	judges := []checkers.Checker{&checkers.Exits{}}
+	judges := []checkers.Checker{&processes.Exits{}}
 	if n.d.Can.Artifacts == nil && !n.d.plan.Known.HasAnomalies() {
-		judges = append(judges, &checkers.Invariants{AppliedTerms: n.d.plan.AppliedTerms})
+		judges = append(judges, &traces.Invariants{AppliedTerms: n.d.plan.AppliedTerms})
 	}
 	return func(ctx context.Context) (checkers.Alarm, bool) {
 		alarm, found := firstAlarm(ctx, n.input(nil), judges...)
@@ -146,16 +149,16 @@ func (n *nodeCheck) checkEvents() func(context.Context) (checkers.Alarm, bool) {
 }
 
 func (n *nodeCheck) checkTraces(ctx context.Context) (alarm checkers.Alarm, found bool) {
-	traces := n.collect(ctx)
-	if len(traces) == 0 {
+	paths := n.collect(ctx)
+	if len(paths) == 0 {
 		return alarm, false
 	}
-	err := n.traces.Read(traces)
+	err := n.traces.Read(paths)
 	if n.d.generation() > 0 { // the lines may be those of the next one
 		n.traces = nil
 		return alarm, false
 	}
-	run := n.input(traces) // with all faults that can have had an effect on the traces
+	run := n.input(paths) // with all faults that can have had an effect on the traces
 	var evidence *checkers.InvariantsEvidence
 	if err == nil {
 		evidence, err = n.traces.Evidence(ctx, run)
@@ -164,11 +167,11 @@ func (n *nodeCheck) checkTraces(ctx context.Context) (alarm checkers.Alarm, foun
 		n.giveUpTraces(ctx, err)
 		return alarm, false
 	}
-	return firstAlarm(ctx, run, &checkers.Invariants{Evidence: evidence})
+	return firstAlarm(ctx, run, &traces.Invariants{Evidence: evidence})
 }
 
 func firstAlarm(ctx context.Context, run *checkers.Run, judges ...checkers.Checker) (alarm checkers.Alarm, found bool) {
-	for _, result := range checkers.JudgeAll(ctx, run, judges) {
+	for _, result := range judging.JudgeAll(ctx, run, judges) {
 		if alarm, found = checkers.AlarmOf(run, &result); found {
 			break
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -58,7 +59,7 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 		var reading sync.WaitGroup
 		for _, read := range readers {
 			reading.Go(func() {
-				for control.Sleep(ctx, interval) {
+				for wait.Sleep(ctx, interval) {
 					read(ctx, false)
 				}
 				last, cancel := context.WithTimeout(context.WithoutCancel(ctx), crashReadTimeout)

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -83,7 +83,7 @@ func (d *Deployment) showProgress(ctx context.Context) {
 	started := time.Now()
 	var before int64
 	beforeAt := started
-	for control.Sleep(ctx, d.progress.Interval()) {
+	for wait.Sleep(ctx, d.progress.Interval()) {
 		counts := &d.Phases.Env.Outcomes
 		observer := d.Phases.Env.Observer
 		now := Snapshot{

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -28,8 +29,8 @@ func (d phasesCluster) LookAtKeys(ctx context.Context, skipped map[string]int) m
 	defer cancel()
 	var mu sync.Mutex
 	reports := make(map[string]keyscan.Report)
-	// An agent of an earlier release does not know the request, and the loss of an agent is reported elsewhere.
-	_ = control.Parallel(d.Cluster.Nodes(), func(node string) error {
+	// The loss of an agent is reported elsewhere.
+	_ = each.Do(d.Cluster.Nodes(), func(node string) error {
 		request := d.keyRequestOf(node)
 		request.Skipped = skipped[node]
 		report, err := control.Call(ctx, d.Controller, node, request)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
@@ -20,8 +22,8 @@ func (d *Deployment) dumpStacks(ctx context.Context) {
 		return
 	}
 	run := verdict.WithFaults(&checkers.Run{Nodes: d.Cluster.Nodes(), History: history.Events})
-	results := checkers.JudgeAll(ctx, run, []checkers.Checker{&checkers.Liveness{Bound: d.plan.RecoveryLimit}})
-	if checkers.Overall(results) != checkers.Invalid {
+	results := judging.JudgeAll(ctx, run, []checkers.Checker{&service.Liveness{Bound: d.plan.RecoveryLimit}})
+	if judging.Overall(results) != checkers.Invalid {
 		return
 	}
 	_ = d.everyNode(ctx, func(ctx context.Context, node string) error {

@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
@@ -168,7 +169,7 @@ type nodeExit struct {
 // explainExit describes an exit before the cluster served requests. It reads the whole log: the last lines may be only
 // the end of a stack trace, or of a list of flags.
 func (d *Deployment) explainExit(ctx context.Context, e nodeExit) error {
-	cause, crash := checkers.CauseOf(e.exit.Tail)
+	cause, crash := crashes.Reason(e.exit.Tail)
 	if d.plan.Spec != nil && d.Can.Ready == nil && crash && d.Phases.Starter.WasReached(e.node) {
 		d.record.Note("%s", launch.ReadyAdvice)
 	}
@@ -188,7 +189,7 @@ func (d *Deployment) findCause(ctx context.Context, node string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	return checkers.CauseIn(ctx, local)
+	return processes.CauseIn(ctx, local)
 }
 
 // watchServers tells the agent of a node that serves which ports it has. The agent then reports the exit of a server

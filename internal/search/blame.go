@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
@@ -32,7 +32,7 @@ func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
 		Exit:      failure.Cause,
 		Mechanism: cause.Mechanism}
 	at := trial.ViolationTime(o)
-	if cause.Checker == new(checkers.Invariants).Name() { // A trace shows the damage before any client can.
+	if cause.Checker == new(traces.Invariants).Name() { // A trace shows the damage before any client can.
 		at = min(at, cause.At)
 	}
 	history := o.Run.History

@@ -312,7 +312,7 @@ func saveShared(dir harness.Directory, shared []evidence.SharedEvent) error {
 	members, _ := peerlog.Load(string(dir))
 	hidden := mask.Of(dir.Plan(), dir.System())
 	for i := range shared {
-		line := excerpt.Untimed(hidden.Text(excerpt.Plain(shared[i].Line)))
+		line := excerpt.Untimed(hidden.Text(words.Uncoloured(shared[i].Line)))
 		shared[i].Line = words.SafeLine(members.Name(line), maxSharedLine)
 	}
 	facts.Shared = shared

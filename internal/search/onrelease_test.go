@@ -109,7 +109,7 @@ func TestOnlyAnEntryWhoseHookIsLostIsUnrecognized(t *testing.T) {
 	panicked := histories.Event{Process: histories.Observer, F: known.LossEvent, Key: "panicked"}
 	o := &trial.Outcome{
 		Judgement: &harness.Judgement{Known: counts},
-		Facts:     harness.Facts{Program: &rundir.Program{LostChecks: []string{"misplaced", "membership (I15)"}}},
+		Facts:     rundir.Facts{Program: &rundir.Program{LostChecks: []string{"misplaced", "membership (I15)"}}},
 		Run:       &reports.Run{History: []histories.Event{panicked}},
 	}
 	if got, want := o.UnrecognizedEntries(), entries[:2]; !slices.Equal(got, want) {

@@ -410,7 +410,7 @@ func (s *search) beginResult(ctx context.Context) (err error) {
 	if s.subject.Shards > 1 {
 		s.ledger.result.Shard = fmt.Sprintf("%d/%d", s.subject.Shard, s.subject.Shards)
 	}
-	s.ledger.result.Dir, err = harness.NewTimeDirectory(s.subject.Plan.Runs, rundir.SearchesName, s.subject.Started)
+	s.ledger.result.Dir, err = rundir.NewTimeDirectory(s.subject.Plan.Runs, rundir.SearchesName, s.subject.Started)
 	if err != nil {
 		return fmt.Errorf("create the directory of the search: %w", err)
 	}
@@ -436,9 +436,6 @@ func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
 	}
 	return workcopy.Head{}
 }
-
-// ChangedKeys returns the keys of a plan that have another value than by default.
-func ChangedKeys(plan harness.Plan) plankey.Set { return subject.ChangedKeys(plan) }
 
 // userSet returns the keys that the caller has set.
 func (o *Options) userSet() plankey.Set {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/shrink"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
@@ -103,7 +104,7 @@ func (s *shrinker) runsOfShrinking(original string) (dirs []string) {
 		showsKnown := func(c known.Count) bool { return filepath.Dir(c.Report) == dir }
 		isKept := dir == original || slices.ContainsFunc(s.ledger.result.Known, showsKnown)
 		// A name that is not a time gives the zero time, so its directory counts as older than the search.
-		createdAt, _ := harness.DirectoryTime(other.Name())
+		createdAt, _ := rundir.DirectoryTime(other.Name())
 		isFromThisSearch := !createdAt.Before(s.subject.Started.Truncate(time.Second))
 		if isFromThisSearch && !isKept {
 			dirs = append(dirs, dir)
@@ -152,7 +153,7 @@ func redescribe(f *reports.Failure, dir harness.Directory) error {
 	if err != nil {
 		return err
 	}
-	facts, err := harness.LoadFacts(dir)
+	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 )
 
 // addedFile is added to a program. The comments have the states of the lines that do not run completely.
@@ -115,7 +115,7 @@ func TestASearchNamesExactlyTheChangedLinesThatDidNotRun(t *testing.T) {
 	}
 	plan := virtualPlan(t, filepath.Join(module, "store.yaml"))
 	plan.Seed, plan.Nemesis = 1, []string{"kill"}
-	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 2})
+	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 2})
 	if err != nil || result.Status != 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}

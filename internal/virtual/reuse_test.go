@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -44,7 +44,7 @@ func TestAFailureRepeatsAlthoughEarlierTestsChangeItsHistory(t *testing.T) {
 
 	const inNewProcess = "the simulator is reused: false"
 	plan.Settings = []string{"then=reused"}
-	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 1})
+	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 1})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}

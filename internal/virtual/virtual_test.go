@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
@@ -216,7 +216,7 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 
 	plan = virtualPlan(t, example)
 	plan.Settings, plan.Nemesis, plan.Nodes = []string{"sync=false"}, []string{"power-failure"}, 3
-	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
+	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("without syncs: %+v, %v", result, err)
 	}
@@ -235,7 +235,7 @@ func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
 	testenv.Nightly(t)
 	plan := virtualPlan(t, "testdata/probe/probe.yaml")
 	plan.Nodes, plan.Nemesis, plan.Settings = 1, []string{"none"}, []string{"then=address"}
-	result, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: time.Hour, Tests: 5})
+	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 5})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}

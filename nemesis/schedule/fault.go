@@ -1,7 +1,6 @@
 package schedule
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -26,7 +25,6 @@ type Fault interface {
 type About struct {
 	Name    string
 	Group   string // to choose it and similar faults at random: "partition", "kill", "disk" …
-	Package string // Deprecated: use Group.
 	Meaning string // what it does, as a sentence without its full stop
 	Params  []Param
 	// Target is the target of a step that names none.
@@ -108,9 +106,6 @@ const (
 	Failpoints      = "failpoints"      // act at named places of its code
 	NewAddresses    = "new addresses"   // find a peer by its name, on a cluster that can change addresses
 )
-
-// GroupName returns the group of the fault.
-func (a About) GroupName() string { return cmp.Or(a.Group, a.Package) }
 
 // ChangesMembers reports whether the fault changes the members of the cluster.
 func (a About) ChangesMembers() bool { return slices.Contains(a.Abilities(), Membership) }
@@ -286,8 +281,8 @@ const AllGroups = "all"
 func Groups() []string {
 	var groups []string
 	for _, about := range descriptions {
-		if len(about.Cards) > 0 && !slices.Contains(groups, about.GroupName()) {
-			groups = append(groups, about.GroupName())
+		if len(about.Cards) > 0 && !slices.Contains(groups, about.Group) {
+			groups = append(groups, about.Group)
 		}
 	}
 	return append(groups, AllGroups)
@@ -301,10 +296,10 @@ func FaultsIn(name string) []string {
 	}
 	var in []string
 	for _, about := range descriptions {
-		if about.Name == name && about.GroupName() != name {
+		if about.Name == name && about.Group != name {
 			return []string{name}
 		}
-		if name == AllGroups || about.GroupName() == name {
+		if name == AllGroups || about.Group == name {
 			in = append(in, about.Name)
 		}
 	}

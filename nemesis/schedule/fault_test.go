@@ -16,8 +16,8 @@ func TestEveryFaultDeclaresWhatItDoesToProcesses(t *testing.T) {
 		if !listed {
 			t.Errorf("%s has no effect", about.Name)
 		}
-		if about.GroupName() == "kill" && effect.Process != histories.ProcessEnded || about.GroupName() == "pause" && effect.Process != histories.ProcessPaused {
-			t.Errorf("%s of %s: %+v", about.Name, about.GroupName(), effect)
+		if about.Group == "kill" && effect.Process != histories.ProcessEnded || about.Group == "pause" && effect.Process != histories.ProcessPaused {
+			t.Errorf("%s of %s: %+v", about.Name, about.Group, effect)
 		}
 		if effect.Rejoins && !about.ChangesMembers() && !about.IsEmergency() {
 			t.Errorf("%s: nodes cannot join without a change of the members", about.Name)

@@ -128,7 +128,7 @@ func templatesFor(o options) []groupTemplate {
 			if len(o.nodes) < c.Least || isUnsupported || lacksLeader {
 				continue
 			}
-			possible = append(possible, groupTemplate{c, about.Name, about.GroupName()})
+			possible = append(possible, groupTemplate{c, about.Name, about.Group})
 		}
 	}
 	return possible

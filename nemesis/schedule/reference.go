@@ -51,11 +51,6 @@ type mechanismRow struct {
 	Cells  []string
 }
 
-// Reference returns the page of [ReferenceWith] for the kinds of cluster alone.
-//
-// Deprecated: use [ReferenceWith].
-func Reference() string { return ReferenceWith() }
-
 // ReferenceWith returns docs/faults.md: how to write a schedule, and every fault with its meaning and mechanisms.
 // The table of mechanisms has a column for each kind of cluster, and for each of the other places.
 func ReferenceWith(others ...Place) string {
@@ -88,8 +83,8 @@ func (d *referenceData) add(fault Fault) {
 	about := fault.About()
 	defaults := about.WithDefaults(nil)
 	f := faultReference{About: about, Target: about.Target(defaults)}
-	if at := slices.IndexFunc(d.Groups, func(g groupReference) bool { return g.Name == about.GroupName() }); at < 0 {
-		d.Groups = append(d.Groups, groupReference{about.GroupName(), []faultReference{f}})
+	if at := slices.IndexFunc(d.Groups, func(g groupReference) bool { return g.Name == about.Group }); at < 0 {
+		d.Groups = append(d.Groups, groupReference{about.Group, []faultReference{f}})
 	} else {
 		d.Groups[at].Faults = append(d.Groups[at].Faults, f)
 	}

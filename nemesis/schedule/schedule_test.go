@@ -288,7 +288,7 @@ func TestAStepDoesNotChangeWhatOthersDo(t *testing.T) {
 func TestEveryFaultDescribesItself(t *testing.T) {
 	for _, f := range Faults() {
 		about := f.About()
-		if about.Name == "" || about.Meaning == "" || about.GroupName() == "" || about.Target == nil {
+		if about.Name == "" || about.Meaning == "" || about.Group == "" || about.Target == nil {
 			t.Errorf("%T says too little of itself: %+v", f, about)
 		}
 		for _, p := range about.Params {

@@ -11,8 +11,8 @@ import (
 )
 
 func TestASurveyTellsWhatWorksAndWhyNot(t *testing.T) {
-	can := agent.Ability{Name: agent.Partitions, How: "nftables"}
-	cannot := agent.Ability{Name: agent.Partitions, Why: "it takes CAP_NET_ADMIN"}
+	can := faultspec.Ability{Name: faultspec.Partitions, How: "nftables"}
+	cannot := faultspec.Ability{Name: faultspec.Partitions, Why: "it takes CAP_NET_ADMIN"}
 	partition := about("partition")
 	for name, c := range map[string]struct {
 		survey Survey
@@ -21,7 +21,7 @@ func TestASurveyTellsWhatWorksAndWhyNot(t *testing.T) {
 		"all can":     {Survey{"n1": {can}, "n2": {can}}, Support{Works: true, How: "nftables"}},
 		"one cannot":  {Survey{"n1": {can}, "n2": {cannot}}, Support{Lack: faultspec.MachineLacks, Why: "it takes CAP_NET_ADMIN"}},
 		"an old one":  {Survey{"n1": {}}, Support{Lack: faultspec.MachineLacks, Why: `its agent does not know the ability "partitions"`}},
-		"two reasons": {Survey{"n1": {cannot}, "n2": {{Name: agent.Partitions, Why: "no kernel"}}}, Support{Lack: faultspec.MachineLacks, Why: "n1: it takes CAP_NET_ADMIN; n2: no kernel"}},
+		"two reasons": {Survey{"n1": {cannot}, "n2": {{Name: faultspec.Partitions, Why: "no kernel"}}}, Support{Lack: faultspec.MachineLacks, Why: "n1: it takes CAP_NET_ADMIN; n2: no kernel"}},
 	} {
 		if got := c.survey.Support(partition, partition.WithDefaults(nil)); got != c.want {
 			t.Errorf("%s: %+v", name, got)
@@ -45,8 +45,8 @@ func TestASurveyTellsWhatWorksAndWhyNot(t *testing.T) {
 }
 
 func TestASurveyWithoutAnAbilityRefusesWhatNeedsIt(t *testing.T) {
-	survey := Survey{"n1": {{Name: agent.LimitIO, How: "cgroup"}, {Name: agent.LimitCPU, How: "cgroup"}}}
-	lacking := survey.Without(agent.LimitIO, "the disk is covered")
+	survey := Survey{"n1": {{Name: faultspec.LimitIO, How: "cgroup"}, {Name: faultspec.LimitCPU, How: "cgroup"}}}
+	lacking := survey.Without(faultspec.LimitIO, "the disk is covered")
 	if support := lacking.Support(about("io"), nil); support.Works || support.Why != "the disk is covered" {
 		t.Errorf("io: %+v", support)
 	}

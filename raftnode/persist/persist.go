@@ -37,18 +37,6 @@ func OpenGroups(options disk.Options, config replica.Config) (*disk.Disk, *repli
 	return d, replica.NewGroups(replicas), nil
 }
 
-// Open opens a node with one group.
-//
-// Deprecated: use [OpenGroups].
-func Open(options disk.Options, config replica.Config) (*disk.Disk, *replica.Replica, error) {
-	options.Groups = 1
-	d, groups, err := OpenGroups(options, config)
-	if err != nil {
-		return nil, nil, err
-	}
-	return d, groups.Replica(0), nil
-}
-
 // restoreStore restores the state machine from the current snapshot; nil if there is none.
 func restoreStore(d *disk.Disk) (*kv.Store, error) {
 	snapshot, err := d.Storage().Snapshot()

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/elements"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -204,7 +205,7 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	if w.promised != "" && !w.promised.Implies(consistency.Sequential) {
 		return list
 	}
-	list = append(list, &checkers.Sessions{})
+	list = append(list, &operations.Sessions{})
 	if w.kind.object == linearizability.Set && w.promised != consistency.Sequential {
 		list = append(list, &elements.Checker{Add: Add, Read: Read})
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -183,7 +184,7 @@ func TestOtherOperationsAreNotJudged(t *testing.T) {
 		}
 		events = append(events, invoke, done)
 	}
-	for _, r := range checkers.JudgeAll(t.Context(), &checkers.Run{History: events}, w.Checkers(checkers.Limits{})) {
+	for _, r := range judging.JudgeAll(t.Context(), &checkers.Run{History: events}, w.Checkers(checkers.Limits{})) {
 		if r.Verdict == checkers.Invalid {
 			t.Errorf("%s: %s", r.Checker, r.Summary)
 		}

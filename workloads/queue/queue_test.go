@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/workloads/workloadtest"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
@@ -123,8 +124,8 @@ func TestASequentialQueueMayReturnAnOldState(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		results := checkers.JudgeAll(t.Context(), &checkers.Run{History: events}, w.Checkers(checkers.Limits{}))
-		if got := checkers.Overall(results); got != want {
+		results := judging.JudgeAll(t.Context(), &checkers.Run{History: events}, w.Checkers(checkers.Limits{}))
+		if got := judging.Overall(results); got != want {
 			t.Errorf("%s: %s, want %s: %+v", model, got, want, results)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
@@ -260,9 +261,9 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 		&linearizability.Checker{Object: linearizability.Register, Promised: w.promised, Limits: limits},
 	}
 	if w.promised == "" || w.promised.Implies(consistency.Sequential) {
-		list = append(list, &checkers.Sessions{})
+		list = append(list, &operations.Sessions{})
 	}
-	return append(list, &checkers.Revisions{})
+	return append(list, &operations.Revisions{})
 }
 
 // Model returns the model of one register.

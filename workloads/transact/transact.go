@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
 	"github.com/capsize-raft/capsize/internal/checkers/transactions"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
@@ -119,7 +120,7 @@ func (w *Workload) Promise(model consistency.Model) (err error) {
 
 // Checkers returns the checker of the isolation.
 func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
-	return []checkers.Checker{&checkers.Transactions{Model: w.model, Limits: limits}}
+	return []checkers.Checker{&operations.Transactions{Model: w.model, Limits: limits}}
 }
 
 // FinalReadsOf implements [rolling.Workload].

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
@@ -67,7 +67,7 @@ func measure(path string, budget time.Duration) (speed float64, err error) {
 	if err := plan.Validate(); err != nil {
 		return 0, err
 	}
-	r, err := hunt.Explore(context.Background(), hunt.Exploration{Plan: plan, Budget: budget, Parallel: 1, Collect: true})
+	r, err := search.Run(context.Background(), search.Options{Plan: plan, Budget: budget, Parallel: 1, Collect: true})
 	if err != nil {
 		return 0, err
 	}

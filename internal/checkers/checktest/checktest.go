@@ -14,18 +14,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Found is a checker with a result that is known before.
-type Found struct{ check.Result }
+type Found struct{ checkers.Result }
 
 // Name is "found".
 func (Found) Name() string { return "found" }
 
 // Check returns the result.
-func (f Found) Check(context.Context, *check.Run) check.Result { return f.Result }
+func (f Found) Check(context.Context, *checkers.Run) checkers.Result { return f.Result }
 
 // Starts records that a client of a node has waited for its program.
 func (l *Timeline) Starts(node string, from, to float64) {
@@ -70,7 +70,7 @@ func StatusEvent(seconds float64, up bool) histories.Event {
 }
 
 // ExcusedRun is a run with a log and with these events after a first operation.
-func ExcusedRun(t *testing.T, log string, events []histories.Event) *check.Run {
+func ExcusedRun(t *testing.T, log string, events []histories.Event) *checkers.Run {
 	t.Helper()
 	run := Logged(t, log)
 	run.Faults, run.JoinErrors = Effects, regexp.MustCompile("stale members")
@@ -99,10 +99,10 @@ func StalledEvent(seconds float64, name string, pending ...string) histories.Eve
 }
 
 // RunWith returns a run of three nodes with checksums, whose first operation is followed by these events.
-func RunWith(damage []check.BrokenAssumption, events ...histories.Event) *check.Run {
+func RunWith(damage []checkers.BrokenAssumption, events ...histories.Event) *checkers.Run {
 	history := append([]histories.Event{{F: "read", Node: "n3"}}, events...)
 	slices.SortStableFunc(history, func(a, b histories.Event) int { return cmp.Compare(a.Time, b.Time) })
-	return &check.Run{
+	return &checkers.Run{
 		Nodes: []string{"n1", "n2", "n3"}, History: history, Breaches: damage, Checksums: true, Faults: Effects,
 		JoinErrors: regexp.MustCompile("stale members"),
 		Known:      func(_, text string) bool { return strings.Contains(text, "an old bug") },
@@ -153,10 +153,10 @@ func (o *Outage) InGroup(group string, add func()) {
 }
 
 // WantGroup checks that a result is valid if group is empty, and otherwise a violation that names the group.
-func WantGroup(t *testing.T, name string, r check.Result, group string) {
+func WantGroup(t *testing.T, name string, r checkers.Result, group string) {
 	t.Helper()
-	if group == "" && (r.Verdict != check.Valid || r.Skipped()) ||
-		group != "" && (r.Verdict != check.Invalid || r.Group != group || !strings.Contains(r.Summary, "group "+group)) {
+	if group == "" && (r.Verdict != checkers.Valid || r.Skipped()) ||
+		group != "" && (r.Verdict != checkers.Invalid || r.Group != group || !strings.Contains(r.Summary, "group "+group)) {
 		t.Errorf("%s: %s in group %q: %s", name, r.Verdict, r.Group, r.Summary)
 	}
 }
@@ -241,22 +241,22 @@ func (l *Log) Add(e histories.Event) int {
 }
 
 // Judged returns the result of a checker for a well-formed history of three nodes.
-func Judged(t testing.TB, checker check.Checker, events []histories.Event) check.Result {
+func Judged(t testing.TB, checker checkers.Checker, events []histories.Event) checkers.Result {
 	t.Helper()
 	if err := histories.Validate(events); err != nil {
 		t.Fatalf("the test's history is wrong: %v", err)
 	}
-	return checker.Check(t.Context(), &check.Run{Nodes: []string{"n1", "n2", "n3"}, History: events, Faults: Effects})
+	return checker.Check(t.Context(), &checkers.Run{Nodes: []string{"n1", "n2", "n3"}, History: events, Faults: Effects})
 }
 
 // Logged returns a run of one node whose log has a text.
-func Logged(t *testing.T, text string) *check.Run {
+func Logged(t *testing.T, text string) *checkers.Run {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db.log")
 	if err := os.WriteFile(path, []byte("a node serves\n"+text+"\nit goes on\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return &check.Run{Nodes: []string{"n1"}, Logs: map[string]string{"n1": path}}
+	return &checkers.Run{Nodes: []string{"n1"}, Logs: map[string]string{"n1": path}}
 }
 
 // Lose records that the harness found a node lost, and since when it was.

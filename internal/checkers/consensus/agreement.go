@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 )
 
@@ -24,24 +24,24 @@ type Agreement struct {
 func (*Agreement) Name() string { return "state-agreement" }
 
 // Check compares the states after the same change. It is undecided where the nodes never reported such states.
-func (a *Agreement) Check(_ context.Context, run *check.Run) check.Result {
+func (a *Agreement) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	hasState := func(e histories.Event) bool { return e.State != nil }
-	return judging.EachGroup(run, hasState, func(run *check.Run, _ *histories.Split, _ string) check.Result {
+	return judging.EachGroup(run, hasState, func(run *checkers.Run, _ *histories.Split, _ string) checkers.Result {
 		return a.check(run)
 	})
 }
 
-func (a *Agreement) check(run *check.Run) check.Result {
-	e := new(check.AgreementEvidence)
-	result := check.Result{Evidence: e, Verdict: check.Valid}
-	last := make(map[string]check.NodeState)
+func (a *Agreement) check(run *checkers.Run) checkers.Result {
+	e := new(checkers.AgreementEvidence)
+	result := checkers.Result{Evidence: e, Verdict: checkers.Valid}
+	last := make(map[string]checkers.NodeState)
 	reported := make(map[uint64]map[string]map[string]string) // The keys are the change, the node and the part.
 	for i := range run.History {
 		event := &run.History[i]
 		if event.Process != histories.Observer || event.F != "state" {
 			continue
 		}
-		state := check.NodeState{Node: event.Node, Time: event.Time, Error: event.Error}
+		state := checkers.NodeState{Node: event.Node, Time: event.Time, Error: event.Error}
 		if event.State != nil {
 			state.At, state.Parts = event.State.At, event.State.Parts
 			if reported[state.At] == nil {
@@ -61,12 +61,12 @@ func (a *Agreement) check(run *check.Run) check.Result {
 	missing := a.missing(run, last)
 	switch {
 	case len(e.Differences) > 0:
-		result.Verdict, result.Summary = check.Invalid, e.Differences[0].String()
-		result.Summary += check.AndMore(len(e.Differences)-1, "difference")
+		result.Verdict, result.Summary = checkers.Invalid, e.Differences[0].String()
+		result.Summary += checkers.AndMore(len(e.Differences)-1, "difference")
 	case !a.Promised && len(last) == 0:
-		return check.Skipped(check.NeedStates, "the system's nodes do not report their state", e)
+		return checkers.Skipped(checkers.NeedStates, "the system's nodes do not report their state", e)
 	case len(missing) > 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = "the nodes' states could not be compared: " + strings.Join(missing, "; ")
 	default:
 		state := e.States[0]
@@ -77,7 +77,7 @@ func (a *Agreement) check(run *check.Run) check.Result {
 }
 
 // missing returns why the last states of the nodes cannot be compared, if they cannot.
-func (*Agreement) missing(run *check.Run, last map[string]check.NodeState) []string {
+func (*Agreement) missing(run *checkers.Run, last map[string]checkers.NodeState) []string {
 	if len(last) == 0 {
 		return []string{"the run ended before the nodes were polled"}
 	}
@@ -103,10 +103,10 @@ func (*Agreement) missing(run *check.Run, last map[string]check.NodeState) []str
 }
 
 // changed compares two reports of a node after the same change.
-func changed(before map[string]string, now check.NodeState) (found []check.Difference) {
+func changed(before map[string]string, now checkers.NodeState) (found []checkers.Difference) {
 	for _, part := range slices.Sorted(maps.Keys(before)) {
 		if value, reported := now.Parts[part]; reported && value != before[part] {
-			found = append(found, check.Difference{At: now.At, Part: part, Node: now.Node, Held: map[string][]string{
+			found = append(found, checkers.Difference{At: now.At, Part: part, Node: now.Node, Held: map[string][]string{
 				before[part]: {now.Node + " at first"}, value: {now.Node + " later"},
 			}})
 		}
@@ -116,7 +116,7 @@ func changed(before map[string]string, now check.NodeState) (found []check.Diffe
 
 // differences compares the nodes' states after the same change, part by part. It ignores parts that only one node
 // reports.
-func differences(at uint64, nodes map[string]map[string]string) (found []check.Difference) {
+func differences(at uint64, nodes map[string]map[string]string) (found []checkers.Difference) {
 	parts := make(map[string]map[string][]string) // This maps a part and its value to the nodes.
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
 		for part, value := range nodes[node] {
@@ -128,7 +128,7 @@ func differences(at uint64, nodes map[string]map[string]string) (found []check.D
 	}
 	for _, part := range slices.Sorted(maps.Keys(parts)) {
 		if len(parts[part]) > 1 {
-			found = append(found, check.Difference{At: at, Part: part, Held: parts[part]})
+			found = append(found, checkers.Difference{At: at, Part: part, Held: parts[part]})
 		}
 	}
 	return found

@@ -4,8 +4,8 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 )
@@ -16,7 +16,7 @@ func TestLeadersAndTermsAreComparedOnlyWithinAGroup(t *testing.T) {
 		o.Reports(1, "n1", "a#1", "leader", 2)
 		o.Reports(1, "n2", "a#1", "follower", 5)
 		o.Reports(9, "n2", second, "leader", 2)
-		run := &check.Run{Nodes: o.Nodes, History: o.Events}
+		run := &checkers.Run{Nodes: o.Nodes, History: o.Events}
 		checktest.WantGroup(t, "leaders with "+second, new(Leaders).Check(t.Context(), run), violated)
 		checktest.WantGroup(t, "terms with "+second, new(traces.Invariants).Check(t.Context(), run), violated)
 	}
@@ -32,7 +32,7 @@ func TestALineOfALogIsOfAnyGroupThatItDoesNotExclude(t *testing.T) {
 		{`leads (?P<group>\w+)/(?P<incarnation>\d) in (?P<term>\d+)`, "a/2", ""},
 		{`leads (?P<group>\w+)/(?P<incarnation>\d) in (?P<term>\d+)`, "a/1", "a#1"},
 	} {
-		run := &check.Run{Nodes: o.Nodes, History: o.Events, Logs: checktest.FilesOf(t, "leads a/1 in 4\n", "leads "+c.second+" in 4\n")}
+		run := &checkers.Run{Nodes: o.Nodes, History: o.Events, Logs: checktest.FilesOf(t, "leads a/1 in 4\n", "leads "+c.second+" in 4\n")}
 		checktest.WantGroup(t, c.pattern, (&Leaders{LogLine: regexp.MustCompile(c.pattern)}).Check(t.Context(), run), c.violated)
 	}
 }
@@ -48,7 +48,7 @@ func TestStatesAreComparedAmongTheMembersOfAGroup(t *testing.T) {
 		} {
 			o.At(1, histories.Event{Process: histories.Observer, F: "state", Node: node, State: &histories.State{Groups: groups}})
 		}
-		run := &check.Run{Nodes: o.Nodes, History: o.Events}
+		run := &checkers.Run{Nodes: o.Nodes, History: o.Events}
 		checktest.WantGroup(t, content, (&Agreement{Promised: true}).Check(t.Context(), run), violated)
 	}
 }

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
@@ -39,9 +39,9 @@ func (*Leaders) Name() string { return "one-leader-a-term" }
 
 // Check compares all claims to leadership. With an unreadable trace the result is unknown, unless the others show two
 // leaders.
-func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
-	c := claims{byTerm: make(map[slot]map[string]check.Leadership)}
-	evidence := &check.LeadersEvidence{}
+func (l *Leaders) Check(ctx context.Context, run *checkers.Run) checkers.Result {
+	c := claims{byTerm: make(map[slot]map[string]checkers.Leadership)}
+	evidence := &checkers.LeadersEvidence{}
 	var problems []string
 	readTraces := func() {
 		for _, node := range slices.Sorted(maps.Keys(run.Traces)) {
@@ -73,23 +73,23 @@ func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
 	}
 	allowed := judging.AllowedValues(run, l.Groups)
 	c.judge(evidence, allowed)
-	result := check.Result{Evidence: evidence}
+	result := checkers.Result{Evidence: evidence}
 	switch {
 	case len(evidence.Conflicts) > 0:
-		result.Verdict, result.Summary = check.Invalid, check.DescribeConflict(evidence.Conflicts[0])
+		result.Verdict, result.Summary = checkers.Invalid, checkers.DescribeConflict(evidence.Conflicts[0])
 		result.Group = evidence.Conflicts[0].Group
-		result.Summary += check.AndMore(len(evidence.Conflicts)-1, "such term")
+		result.Summary += checkers.AndMore(len(evidence.Conflicts)-1, "such term")
 	case len(problems) > 0:
-		result.Verdict, result.Summary = check.Unknown, "incomplete input: "+strings.Join(problems, "; ")
+		result.Verdict, result.Summary = checkers.Unknown, "incomplete input: "+strings.Join(problems, "; ")
 	case len(evidence.Sources) == 0 && (l.NotReported || loose):
-		return check.Skipped(check.NeedLeaders, "the system does not report leaders with their terms", evidence)
+		return checkers.Skipped(checkers.NeedLeaders, "the system does not report leaders with their terms", evidence)
 	case len(evidence.Sources) == 0:
-		result.Verdict, result.Summary = check.Unknown, "no trace and no status: nothing to check"
+		result.Verdict, result.Summary = checkers.Unknown, "no trace and no status: nothing to check"
 	case len(evidence.Terms) == 0:
 		return l.withoutLeaders(run, evidence)
 	default:
 		perGroup := ""
-		if result.Verdict = check.Valid; allowed("") > 1 {
+		if result.Verdict = checkers.Valid; allowed("") > 1 {
 			perGroup = " for each Raft group"
 		}
 		result.Summary = fmt.Sprintf("%s with a leader, none with two%s (%s)", words.Plural(len(c.byTerm), "term"), perGroup,
@@ -100,17 +100,17 @@ func (l *Leaders) Check(ctx context.Context, run *check.Run) check.Result {
 
 // withoutLeaders returns the result for a run in which no source has a leader with its term. If the statuses have shown
 // a leader, a pattern for the logs is merely out of date, and the run is judged like that of a system without one.
-func (l *Leaders) withoutLeaders(run *check.Run, evidence *check.LeadersEvidence) check.Result {
+func (l *Leaders) withoutLeaders(run *checkers.Run, evidence *checkers.LeadersEvidence) checkers.Result {
 	summary := fmt.Sprintf("no leader in %s: nothing to check", strings.Join(evidence.Sources, ", "))
 	pattern := cmp.Or(l.LogLine, l.RoleLine)
 	if pattern == nil {
-		return check.Result{Verdict: check.Unknown, Summary: summary, Evidence: evidence}
+		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Evidence: evidence}
 	}
 	unmatched := fmt.Sprintf("no line of the logs shows a leader by the pattern `%s`", pattern)
 	if slices.ContainsFunc(run.History, showsLeader) {
-		return check.Skipped(check.NeedLeaders, unmatched+", and the statuses do not prove a leader's term", evidence)
+		return checkers.Skipped(checkers.NeedLeaders, unmatched+", and the statuses do not prove a leader's term", evidence)
 	}
-	return check.Result{Verdict: check.Unknown, Summary: summary + "; " + unmatched, Evidence: evidence}
+	return checkers.Result{Verdict: checkers.Unknown, Summary: summary + "; " + unmatched, Evidence: evidence}
 }
 
 // showsLeader reports whether an event is a status in which a node leads a Raft group.
@@ -124,14 +124,14 @@ func showsLeader(e histories.Event) bool {
 
 // claims holds, by generation, Raft group and term, the first claim of each node.
 type claims struct {
-	byTerm map[slot]map[string]check.Leadership
+	byTerm map[slot]map[string]checkers.Leadership
 }
 
-func (c claims) add(generation uint64, l check.Leadership) {
+func (c claims) add(generation uint64, l checkers.Leadership) {
 	term := slot{generation: generation, group: l.Group, number: l.Term}
 	nodes := c.byTerm[term]
 	if nodes == nil {
-		nodes = make(map[string]check.Leadership)
+		nodes = make(map[string]checkers.Leadership)
 		c.byTerm[term] = nodes
 	}
 	if _, known := nodes[l.Node]; !known {
@@ -139,17 +139,17 @@ func (c claims) add(generation uint64, l check.Leadership) {
 	}
 }
 
-func (c claims) judge(evidence *check.LeadersEvidence, allowed func(group string) int) {
+func (c claims) judge(evidence *checkers.LeadersEvidence, allowed func(group string) int) {
 	inOrder := func(a, b slot) int {
 		return cmp.Or(cmp.Compare(a.generation, b.generation), cmp.Compare(a.number, b.number), cmp.Compare(a.group, b.group))
 	}
 	for _, term := range slices.SortedFunc(maps.Keys(c.byTerm), inOrder) {
-		all := slices.SortedFunc(maps.Values(c.byTerm[term]), func(a, b check.Leadership) int {
+		all := slices.SortedFunc(maps.Values(c.byTerm[term]), func(a, b checkers.Leadership) int {
 			return cmp.Compare(a.Node, b.Node)
 		})
 		evidence.Terms = append(evidence.Terms, all...)
 		if len(all) > allowed(term.group) {
-			evidence.Conflicts = append(evidence.Conflicts, check.LeaderConflict{
+			evidence.Conflicts = append(evidence.Conflicts, checkers.LeaderConflict{
 				Term: term.number, Claims: all, Group: term.group, Generation: term.generation,
 			})
 		}
@@ -171,8 +171,8 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 		for _, s := range statuses {
 			loose, answered = loose || s.Loose, answered || s.Up && !s.Loose
 			if s.Role == "leader" && !s.Loose {
-				c.add(e.Status.Generation, check.Leadership{
-					Term: s.Term, Node: e.Node, Source: "its status at " + check.Clock(e.Time), Group: s.Group,
+				c.add(e.Status.Generation, checkers.Leadership{
+					Term: s.Term, Node: e.Node, Source: "its status at " + checkers.Clock(e.Time), Group: s.Group,
 				})
 			}
 		}
@@ -181,7 +181,7 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 }
 
 // readLog adds the leaderships in a node's log.
-func (c claims) readLog(ctx context.Context, run *check.Run, node string, l *Leaders) error {
+func (c claims) readLog(ctx context.Context, run *checkers.Run, node string, l *Leaders) error {
 	path := run.Logs[node]
 	var generation uint64
 	return eachLine(ctx, run, path, []*regexp.Regexp{l.LogLine, l.RoleLine}, func(number int, text string) {
@@ -189,17 +189,17 @@ func (c claims) readLog(ctx context.Context, run *check.Run, node string, l *Lea
 			generation = next
 		} else if r, leads, _ := loglines.ParseRole(l.LogLine, l.RoleLine, text); leads {
 			source := fmt.Sprintf("%s/%s:%d", node, filepath.Base(path), number)
-			c.add(generation, check.Leadership{Term: r.Number, Node: node, Source: source, Group: r.Group})
+			c.add(generation, checkers.Leadership{Term: r.Number, Node: node, Source: source, Group: r.Group})
 		}
 	})
 }
 
 // readTrace adds the leaderships in a node's trace. The leader is the node that the line names, if it is one of the
 // run's, or else the owner of the trace. Traces end with the first generation.
-func (c claims) readTrace(ctx context.Context, run *check.Run, owner string) error {
+func (c claims) readTrace(ctx context.Context, run *checkers.Run, owner string) error {
 	path := run.Traces[owner]
 	return readLeaderEvents(ctx, path, func(line int, event leaderEvent) {
-		if line > check.IntactLines(run, path) {
+		if line > checkers.IntactLines(run, path) {
 			return
 		}
 		node := owner
@@ -207,6 +207,6 @@ func (c claims) readTrace(ctx context.Context, run *check.Run, owner string) err
 			node = event.Node
 		}
 		source := fmt.Sprintf("%s/%s:%d", owner, filepath.Base(path), line)
-		c.add(0, check.Leadership{Term: event.Term, Node: node, Source: source, Group: event.Group})
+		c.add(0, checkers.Leadership{Term: event.Term, Node: node, Source: source, Group: event.Group})
 	})
 }

@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
@@ -31,10 +31,10 @@ type Votes struct {
 }
 
 // Name is "one-vote-a-term".
-func (*Votes) Name() string { return check.VotesName }
+func (*Votes) Name() string { return checkers.VotesName }
 
 // Check compares the votes of each node.
-func (v *Votes) Check(ctx context.Context, run *check.Run) check.Result {
+func (v *Votes) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	all, unread := readRecords(ctx, run, v.Line, "term", "candidate")
 	allowed := judging.AllowedValues(run, v.Groups)
 	ofProcess := func(r logRecord) slot { return slot{r.node, r.restarts, r.generation, r.Group, r.Number} }
@@ -48,9 +48,9 @@ func (v *Votes) Check(ctx context.Context, run *check.Run) check.Result {
 		own := lists.Filter(all, func(r logRecord) bool { return r.node == node })
 		title := node + " voted twice in a term"
 		if c := findConflict(own, allowed, ofProcess); c != nil { // A node loses data only at a restart.
-			found.add(run, c, check.OwnCorruption, check.Finding{Title: title, Text: describe(c)})
+			found.add(run, c, checkers.OwnCorruption, checkers.Finding{Title: title, Text: describe(c)})
 		} else if c := findConflict(own, allowed, ofNode); c != nil && v.AfterSync {
-			found.add(run, c, check.OwnDamage, check.Finding{Title: title, Text: describe(c)})
+			found.add(run, c, checkers.OwnDamage, checkers.Finding{Title: title, Text: describe(c)})
 		}
 	}
 	if len(found.findings) > 0 {
@@ -59,10 +59,10 @@ func (v *Votes) Check(ctx context.Context, run *check.Run) check.Result {
 	conflict := findConflict(all, allowed, ofNode)
 	switch {
 	case conflict != nil:
-		return check.Result{Verdict: check.Unknown, Summary: describe(conflict) + ", with a restart in between. That is " +
+		return checkers.Result{Verdict: checkers.Unknown, Summary: describe(conflict) + ", with a restart in between. That is " +
 			"a violation if a vote is durable when it is logged: say so with vote-line-after-sync"}
 	case len(all) == 0 && len(run.Nodes) == 1:
-		return check.Skipped("", "a single node needs no votes", nil)
+		return checkers.Skipped("", "a single node needs no votes", nil)
 	}
 	return unrefuted(all, unread, "vote-line",
 		words.Plural(len(all), "logged vote")+", none for a second candidate of a term")
@@ -78,10 +78,10 @@ type AppliedEntries struct {
 }
 
 // Name is "state-machine-safety".
-func (*AppliedEntries) Name() string { return check.AppliedEntriesName }
+func (*AppliedEntries) Name() string { return checkers.AppliedEntriesName }
 
 // Check compares the digests at each index.
-func (a *AppliedEntries) Check(ctx context.Context, run *check.Run) check.Result {
+func (a *AppliedEntries) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	all, unread := readRecords(ctx, run, a.Line, "index", "digest")
 	c := findConflict(all, judging.AllowedValues(run, a.Groups), func(r logRecord) slot {
 		return slot{generation: r.generation, group: r.Group, number: r.Number}
@@ -91,7 +91,7 @@ func (a *AppliedEntries) Check(ctx context.Context, run *check.Run) check.Result
 			words.Plural(len(all), "logged digest")+", no two different ones at an index")
 	}
 	var found logConflicts
-	found.add(run, c, check.AnyDamage, check.Finding{
+	found.add(run, c, checkers.AnyDamage, checkers.Finding{
 		Title: fmt.Sprintf("Different entries applied at index %d", c[0].Number),
 		Text: fmt.Sprintf("different entries were applied at index %d%s: %s", c[0].Number, ofGroup(c[0].Group),
 			lists.Join(c, " and ", logRecord.String)),
@@ -114,7 +114,7 @@ func (r logRecord) source() string { return fmt.Sprintf("%s/%s:%d", r.node, r.fi
 
 // readRecords returns the matching lines of all logs, and why some logs could not be read.
 func readRecords(
-	ctx context.Context, run *check.Run, pattern *regexp.Regexp, number, value string,
+	ctx context.Context, run *checkers.Run, pattern *regexp.Regexp, number, value string,
 ) (all []logRecord, unread []string) {
 	for _, node := range slices.Sorted(maps.Keys(run.Logs)) {
 		restarts := 0
@@ -145,14 +145,14 @@ const (
 
 // eachLine calls do with the lines of a log. It leaves out a line that may have been cut within a value of the
 // patterns, and then returns an error, because that value can neither accuse a node nor clear it.
-func eachLine(ctx context.Context, run *check.Run, path string, patterns []*regexp.Regexp, do func(int, string)) error {
+func eachLine(ctx context.Context, run *checkers.Run, path string, patterns []*regexp.Regexp, do func(int, string)) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
 	isLarge := info.Size() > logfile.HeadSize
 	var cut error
-	err = check.EachWholeLine(run, ctx, path, func(number int, text string) {
+	err = checkers.EachWholeLine(run, ctx, path, func(number int, text string) {
 		mayBeCut := run.Virtual && len(text) > virtualLineSize || isLarge && len(text) == releasedLineSize
 		if !mayBeCut || !loglines.EndsWithValue(text, patterns...) {
 			do(number, text)
@@ -199,14 +199,14 @@ func ofGroup(group string) string {
 
 // logConflicts are findings with the lines that contradict each other.
 type logConflicts struct {
-	findings []check.Finding
+	findings []checkers.Finding
 	rows     [][]string
 }
 
 // add completes the finding of a conflict. The lines of a log have no reliable time.
-func (l *logConflicts) add(run *check.Run, conflict []logRecord, damage check.DamageScope, f check.Finding) {
+func (l *logConflicts) add(run *checkers.Run, conflict []logRecord, damage checkers.DamageScope, f checkers.Finding) {
 	f.Damage = damage
-	f.Class = check.ClassSafety
+	f.Class = checkers.ClassSafety
 	f.Group = conflict[0].Group
 	f.To = run.End()
 	f.MayHideOthers = true
@@ -219,22 +219,22 @@ func (l *logConflicts) add(run *check.Run, conflict []logRecord, damage check.Da
 	l.findings = append(l.findings, f)
 }
 
-func (l *logConflicts) result() check.Result {
+func (l *logConflicts) result() checkers.Result {
 	first := l.findings[0]
-	return check.Result{
-		Verdict: check.Invalid, Title: first.Title, Group: first.Group,
-		Summary:  first.Text + check.AndMore(len(l.findings)-1, "node"),
-		Evidence: &check.Table{Title: first.Title, Columns: []string{"line of the log", "value"}, Rows: l.rows},
+	return checkers.Result{
+		Verdict: checkers.Invalid, Title: first.Title, Group: first.Group,
+		Summary:  first.Text + checkers.AndMore(len(l.findings)-1, "node"),
+		Evidence: &checkers.Table{Title: first.Title, Columns: []string{"line of the log", "value"}, Rows: l.rows},
 	}.WithFindings(l.findings...)
 }
 
 // unrefuted returns the result for records without a conflict. key names their pattern in a system file.
-func unrefuted(all []logRecord, unread []string, key, summary string) check.Result {
+func unrefuted(all []logRecord, unread []string, key, summary string) checkers.Result {
 	switch {
 	case len(unread) > 0:
-		return check.Result{Verdict: check.Unknown, Summary: "incomplete input: " + strings.Join(unread, "; ")}
+		return checkers.Result{Verdict: checkers.Unknown, Summary: "incomplete input: " + strings.Join(unread, "; ")}
 	case len(all) == 0:
-		return check.Result{Verdict: check.Unknown, Summary: "no line of the logs matches " + key + ": nothing to check"}
+		return checkers.Result{Verdict: checkers.Unknown, Summary: "no line of the logs matches " + key + ": nothing to check"}
 	}
-	return check.Result{Verdict: check.Valid, Summary: summary}
+	return checkers.Result{Verdict: checkers.Valid, Summary: summary}
 }

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 )
 
@@ -46,9 +46,9 @@ type Coverage struct {
 func (*Coverage) Name() string { return "coverage" }
 
 // Check measures the faults that took effect, and compares them with the demands.
-func (c *Coverage) Check(_ context.Context, run *check.Run) check.Result {
+func (c *Coverage) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	spans := faultSpans(run.History)
-	evidence := &check.CoverageEvidence{LeaderUnknown: isLeaderUnknown(run.History)}
+	evidence := &checkers.CoverageEvidence{LeaderUnknown: isLeaderUnknown(run.History)}
 	for _, span := range spans {
 		addSpan(evidence, span)
 	}
@@ -70,10 +70,10 @@ func (c *Coverage) Check(_ context.Context, run *check.Run) check.Result {
 			evidence.Missed = append(evidence.Missed, missed)
 		}
 	}
-	result := check.Result{Verdict: check.Valid, Evidence: evidence}
+	result := checkers.Result{Verdict: checkers.Valid, Evidence: evidence}
 	switch {
 	case len(evidence.Missed) > 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = "demands of the schedule not met: " + strings.Join(evidence.Missed, "; ")
 	case len(c.Demands) > 0:
 		result.Summary = fmt.Sprintf("%d of %s met: %s", len(c.Demands), words.Plural(len(c.Demands), "demand"), evidence)
@@ -198,7 +198,7 @@ func (d Demand) missed(spans []faultSpan) string {
 		short = append(short, fmt.Sprintf("%s of %d", words.Plural(times, "time"), want))
 	}
 	if inForce < d.InForce {
-		short = append(short, fmt.Sprintf("active for %s of %s", check.Seconds(inForce), check.Seconds(d.InForce)))
+		short = append(short, fmt.Sprintf("active for %s of %s", checkers.Seconds(inForce), checkers.Seconds(d.InForce)))
 	}
 	if operations < d.Operations {
 		short = append(short, fmt.Sprintf("%s in flight of %d", words.Plural(operations, "operation"), d.Operations))
@@ -230,11 +230,11 @@ func labelOf(name string, spans []faultSpan) string {
 	return ""
 }
 
-func addSpan(e *check.CoverageEvidence, s faultSpan) {
-	i := slices.IndexFunc(e.Faults, func(f check.FaultCoverage) bool { return f.Name == s.fault.Name })
+func addSpan(e *checkers.CoverageEvidence, s faultSpan) {
+	i := slices.IndexFunc(e.Faults, func(f checkers.FaultCoverage) bool { return f.Name == s.fault.Name })
 	if i < 0 {
 		i = len(e.Faults)
-		e.Faults = append(e.Faults, check.FaultCoverage{Name: s.fault.Name})
+		e.Faults = append(e.Faults, checkers.FaultCoverage{Name: s.fault.Name})
 	}
 	f := &e.Faults[i]
 	f.Landed++

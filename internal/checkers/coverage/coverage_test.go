@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 )
 
 // coveredRun has two partitions, of which one leaves the leader in a minority, and a kill of
@@ -37,13 +38,13 @@ func coveredRun() []histories.Event {
 }
 
 func TestWhatARunCoveredIsMeasured(t *testing.T) {
-	got := (&Coverage{}).Check(context.Background(), &check.Run{History: coveredRun()})
-	want := []check.FaultCoverage{
+	got := (&Coverage{}).Check(context.Background(), &checkers.Run{History: coveredRun()})
+	want := []checkers.FaultCoverage{
 		{Name: "partition", Landed: 2, OnLeader: 1, LeaderInMinority: 1, LeaderInMajority: 1, InForce: 5 * time.Second, InFlight: 2, During: 3},
 		{Name: "kill", Landed: 1, OnLeader: 1},
 	}
-	if got.Verdict != check.Valid || !cmp.Equal(check.Find[*check.CoverageEvidence](got).Faults, want) {
-		t.Errorf("%+v: %s", got, cmp.Diff(want, check.Find[*check.CoverageEvidence](got).Faults))
+	if got.Verdict != checkers.Valid || !cmp.Equal(checkers.Find[*checkers.CoverageEvidence](got).Faults, want) {
+		t.Errorf("%+v: %s", got, cmp.Diff(want, checkers.Find[*checkers.CoverageEvidence](got).Faults))
 	}
 	if !strings.HasPrefix(got.Summary, "partition 2× (1 involving the leader as last seen, ") || !strings.Contains(got.Summary, "kill 1×") {
 		t.Errorf("summary %q", got.Summary)
@@ -54,7 +55,7 @@ func TestAFaultThatTurnsOutToHaveNoEffectIsNotCounted(t *testing.T) {
 	missed := histories.Event{Time: time.Minute, Process: histories.Nemesis, Fault: &histories.Fault{
 		ID: 3, Name: "kill", Phase: histories.Missed, NoEffect: true,
 	}}
-	got := (&Coverage{}).Check(t.Context(), &check.Run{History: append(coveredRun(), missed)})
+	got := (&Coverage{}).Check(t.Context(), &checkers.Run{History: append(coveredRun(), missed)})
 	if strings.Contains(got.Summary, "kill") {
 		t.Errorf("summary %q", got.Summary)
 	}
@@ -82,17 +83,17 @@ func TestADemandThatIsNotMetMakesTheRunUnknown(t *testing.T) {
 	} {
 		events := append(coveredRun(), histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{ID: 9, Name: "pause", Phase: histories.TookEffect}})
 		c.demand.What = name
-		got := (&Coverage{Demands: []Demand{c.demand}}).Check(context.Background(), &check.Run{History: events})
-		if c.want == "" && got.Verdict != check.Valid || c.want != "" && (got.Verdict != check.Unknown || !strings.Contains(got.Summary, name+": "+c.want)) {
+		got := (&Coverage{Demands: []Demand{c.demand}}).Check(context.Background(), &checkers.Run{History: events})
+		if c.want == "" && got.Verdict != checkers.Valid || c.want != "" && (got.Verdict != checkers.Unknown || !strings.Contains(got.Summary, name+": "+c.want)) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }
 
 func TestAFaultThatBreaksAnAssumptionIsTold(t *testing.T) {
-	run := &check.Run{Breaches: []check.BrokenAssumption{{Node: "n2", Faults: "amnesia", Why: "memory is kept"}}}
-	if got := (&Coverage{}).Check(context.Background(), run); len(check.Find[*check.CoverageEvidence](got).Beyond) != 1 || check.Find[*check.CoverageEvidence](got).Beyond[0] != "amnesia on n2: memory is kept" {
-		t.Errorf("%+v", check.Find[*check.CoverageEvidence](got))
+	run := &checkers.Run{Breaches: []checkers.BrokenAssumption{{Node: "n2", Faults: "amnesia", Why: "memory is kept"}}}
+	if got := (&Coverage{}).Check(context.Background(), run); len(checkers.Find[*checkers.CoverageEvidence](got).Beyond) != 1 || checkers.Find[*checkers.CoverageEvidence](got).Beyond[0] != "amnesia on n2: memory is kept" {
+		t.Errorf("%+v", checkers.Find[*checkers.CoverageEvidence](got))
 	}
 }
 
@@ -104,13 +105,13 @@ func TestAFaultHasTheNamesThatTheUserGave(t *testing.T) {
 		{"pause", "pause", "pause"},
 		{"term", "all", "SIGTERM"},
 	} {
-		run := new(check.Run)
+		run := new(checkers.Run)
 		for i, entry := range strings.Fields(test.entries) {
 			run.History = append(run.History, histories.Event{Process: histories.Nemesis, Fault: &histories.Fault{
 				ID: i + 1, Name: test.name, Drawn: entry, Phase: histories.TookEffect, Proof: []string{"seen"},
 			}})
 		}
-		evidence := check.Find[*check.CoverageEvidence](new(Coverage).Check(t.Context(), run))
+		evidence := checkers.Find[*checkers.CoverageEvidence](new(Coverage).Check(t.Context(), run))
 		if got := evidence.Faults[0].Title(); got != test.want {
 			t.Errorf("%s for %s has the title %q, want %q", test.name, test.entries, got, test.want)
 		}

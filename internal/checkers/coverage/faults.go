@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 )
 
@@ -37,8 +37,8 @@ type Faults struct {
 func (*Faults) Name() string { return "faults" }
 
 // Check follows each fault through its phases.
-func (f *Faults) Check(_ context.Context, run *check.Run) check.Result {
-	evidence := &check.FaultsEvidence{
+func (f *Faults) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	evidence := &checkers.FaultsEvidence{
 		Planned: f.Planned, ByName: make(map[string]int), LeaderUnknown: isLeaderUnknown(run.History),
 	}
 	records := faultRecords(run.History)
@@ -71,22 +71,22 @@ func (f *Faults) Check(_ context.Context, run *check.Run) check.Result {
 	return f.judge(evidence, began)
 }
 
-func (f *Faults) judge(e *check.FaultsEvidence, began int) check.Result {
-	result := check.Result{Evidence: e, Verdict: check.Valid}
+func (f *Faults) judge(e *checkers.FaultsEvidence, began int) checkers.Result {
+	result := checkers.Result{Evidence: e, Verdict: checkers.Valid}
 	early := f.Stopped && began < f.Planned
 	switch {
 	case early && began == 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = "the run was stopped before the first of " + words.Plural(f.Planned, "planned fault")
 	case early && len(e.Problems) > 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; %d injected, %d healed: %s",
 			began, f.Planned, e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case early:
 		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; each took effect and "+
 			"was healed, %s", began, f.Planned, e.OnLeaderText())
 	case len(e.Problems) > 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("of %s, %d took effect, and %d of those healed: %s",
 			words.Plural(max(f.Planned, began), "fault"), e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case f.Planned == 0 && e.Landed == 0:
@@ -112,7 +112,7 @@ func isLeaderUnknown(events []histories.Event) bool {
 }
 
 // describeOmitted counts the steps of a random schedule without effect.
-func describeOmitted(e *check.FaultsEvidence) string {
+func describeOmitted(e *checkers.FaultsEvidence) string {
 	text := ""
 	if e.Skipped > 0 {
 		text += fmt.Sprintf("; skipped because of other active faults: %d", e.Skipped)
@@ -202,7 +202,7 @@ func (r *faultRecord) late() bool {
 	return r.fault.Drawn != "" && r.missed.Happened() && r.missed.Fault.Late
 }
 
-func addRecord(e *check.FaultsEvidence, r *faultRecord) {
+func addRecord(e *checkers.FaultsEvidence, r *faultRecord) {
 	problem := func(format string, args ...any) {
 		name := fmt.Sprintf("fault %d (%s of %s): ", r.fault.ID, r.fault.Title(), target(r.fault))
 		e.Problems = append(e.Problems, name+fmt.Sprintf(format, args...))

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -22,66 +22,66 @@ func TestFaults(t *testing.T) {
 		planned  int
 		stopped  bool // at a violation
 		history  func(l *checktest.Timeline)
-		want     check.Verdict
+		want     checkers.Verdict
 		says     string
-		evidence check.FaultsEvidence // the numbers
+		evidence checkers.FaultsEvidence // the numbers
 	}{
-		"none planned": {0, false, func(*checktest.Timeline) {}, check.Valid, "no fault was planned", check.FaultsEvidence{}},
+		"none planned": {0, false, func(*checktest.Timeline) {}, checkers.Valid, "no fault was planned", checkers.FaultsEvidence{}},
 		"all landed and healed": {2, false, func(l *checktest.Timeline) {
 			whole(l, 1, 1, "n1")
 			whole(l, 2, 2, "n2")
-		}, check.Valid, "2 faults injected and healed", check.FaultsEvidence{Landed: 2, Healed: 2}},
+		}, checkers.Valid, "2 faults injected and healed", checkers.FaultsEvidence{Landed: 2, Healed: 2}},
 		"one missed": {2, false, func(l *checktest.Timeline) {
 			whole(l, 1, 1, "n1")
 			l.Fault(5, 2, histories.Inject, "n2")
 			l.Fault(6, 2, histories.Missed, "n2")
-		}, check.Unknown, "fault 2 (pause of one, n2): did not take effect: no such process", check.FaultsEvidence{Landed: 1, Healed: 1}},
+		}, checkers.Unknown, "fault 2 (pause of one, n2): did not take effect: no such process", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
 		"one never began": {2, false, func(l *checktest.Timeline) {
 			whole(l, 1, 1, "n1")
-		}, check.Unknown, "only 1 of 2 planned faults began", check.FaultsEvidence{Landed: 1, Healed: 1}},
-		"none began": {2, false, func(*checktest.Timeline) {}, check.Unknown, "only 0 of 2 planned faults began", check.FaultsEvidence{}},
+		}, checkers.Unknown, "only 1 of 2 planned faults began", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
+		"none began": {2, false, func(*checktest.Timeline) {}, checkers.Unknown, "only 0 of 2 planned faults began", checkers.FaultsEvidence{}},
 		"one never began, since the run stopped at a violation": {2, true, func(l *checktest.Timeline) {
 			whole(l, 1, 1, "n1")
-		}, check.Valid, "stopped after 1 of 2 planned faults", check.FaultsEvidence{Landed: 1, Healed: 1}},
+		}, checkers.Valid, "stopped after 1 of 2 planned faults", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
 		"one missed before the run stopped at a violation": {3, true, func(l *checktest.Timeline) {
 			whole(l, 1, 1, "n1")
 			l.Fault(5, 2, histories.Inject, "n2")
 			l.Fault(6, 2, histories.Missed, "n2")
-		}, check.Unknown, "stopped after 2 of 3 planned faults", check.FaultsEvidence{Landed: 1, Healed: 1}},
-		"none began before the run stopped at a violation": {2, true, func(*checktest.Timeline) {}, check.Unknown, "before the first of 2 planned faults", check.FaultsEvidence{}},
+		}, checkers.Unknown, "stopped after 2 of 3 planned faults", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
+		"none began before the run stopped at a violation": {2, true, func(*checktest.Timeline) {}, checkers.Unknown, "before the first of 2 planned faults", checkers.FaultsEvidence{}},
 		"all began before the run stopped at a violation": {1, true, func(l *checktest.Timeline) {
 			whole(l, 1, 1, "n1")
-		}, check.Valid, "1 fault injected and healed", check.FaultsEvidence{Landed: 1, Healed: 1}},
+		}, checkers.Valid, "1 fault injected and healed", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
 		"one has no end": {1, false, func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n1")
 			l.Fault(2, 1, histories.TookEffect, "n1")
-		}, check.Unknown, "still active", check.FaultsEvidence{Landed: 1}},
+		}, checkers.Unknown, "still active", checkers.FaultsEvidence{Landed: 1}},
 		"one was only injected": {1, false, func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n1")
-		}, check.Unknown, "no record that it took effect", check.FaultsEvidence{}},
+		}, checkers.Unknown, "no record that it took effect", checkers.FaultsEvidence{}},
 		"one is stuck": {1, false, func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n1")
 			l.Fault(2, 1, histories.TookEffect, "n1")
 			l.Fault(3, 1, histories.Stuck, "n1")
-		}, check.Unknown, "not healed: no such process", check.FaultsEvidence{Landed: 1}},
+		}, checkers.Unknown, "not healed: no such process", checkers.FaultsEvidence{Landed: 1}},
 		"one is healed at the second try": {1, false, func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n1")
 			l.Fault(2, 1, histories.TookEffect, "n1")
 			l.Fault(3, 1, histories.Stuck, "n1")
 			l.Fault(4, 1, histories.Healed, "n1")
-		}, check.Valid, "", check.FaultsEvidence{Landed: 1, Healed: 1}},
+		}, checkers.Valid, "", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
 		"landed without proof": {1, false, func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n1")
 			l.Fault(2, 1, histories.TookEffect, "n1")
 			unproven(l)
 			l.Fault(3, 1, histories.Healed, "n1")
-		}, check.Unknown, "no evidence that it took effect", check.FaultsEvidence{Healed: 1}},
+		}, checkers.Unknown, "no evidence that it took effect", checkers.FaultsEvidence{Healed: 1}},
 		"healed without proof": {1, false, func(l *checktest.Timeline) {
 			l.Fault(1, 1, histories.Inject, "n1")
 			l.Fault(2, 1, histories.TookEffect, "n1")
 			l.Fault(3, 1, histories.Healed, "n1")
 			unproven(l)
-		}, check.Unknown, "no evidence that it was healed", check.FaultsEvidence{Landed: 1}},
+		}, checkers.Unknown, "no evidence that it was healed", checkers.FaultsEvidence{Landed: 1}},
 		"on the leader of the moment": {3, false, func(l *checktest.Timeline) {
 			l.At(0, checktest.Says("n1", "leader", 2))
 			l.At(0, checktest.Says("n2", "follower", 2))
@@ -89,25 +89,25 @@ func TestFaults(t *testing.T) {
 			l.At(5, checktest.Says("n2", "leader", 3))
 			whole(l, 6, 2, "n1") // n1 leads an older term
 			whole(l, 10, 3, "n2")
-		}, check.Valid, "2 involving the leader", check.FaultsEvidence{Landed: 3, Healed: 3, OnLeader: 2}},
+		}, checkers.Valid, "2 involving the leader", checkers.FaultsEvidence{Landed: 3, Healed: 3, OnLeader: 2}},
 		"on a leader that is gone": {1, false, func(l *checktest.Timeline) {
 			l.At(0, checktest.Says("n1", "leader", 2))
 			l.At(0, histories.Event{Process: histories.Observer, Type: histories.Info, Node: "n1", Status: &histories.Status{}})
 			whole(l, 1, 1, "n1")
-		}, check.Valid, "0 involving the leader", check.FaultsEvidence{Landed: 1, Healed: 1}},
+		}, checkers.Valid, "0 involving the leader", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var l checktest.Timeline
 			test.history(&l)
-			result := (&Faults{Planned: test.planned, Stopped: test.stopped}).Check(t.Context(), &check.Run{History: l.Events})
+			result := (&Faults{Planned: test.planned, Stopped: test.stopped}).Check(t.Context(), &checkers.Run{History: l.Events})
 			if result.Verdict != test.want || !strings.Contains(result.Summary, test.says) {
 				t.Errorf("%s: %s", result.Verdict, result.Summary)
 			}
-			e := check.Find[*check.FaultsEvidence](result)
+			e := checkers.Find[*checkers.FaultsEvidence](result)
 			if e.Landed != test.evidence.Landed || e.Healed != test.evidence.Healed || e.OnLeader != test.evidence.OnLeader || e.Planned != test.planned || e.ByName["pause"] != e.Landed {
 				t.Errorf("%+v", e)
 			}
-			if (len(e.Problems) > 0) != (result.Verdict == check.Unknown) {
+			if (len(e.Problems) > 0) != (result.Verdict == checkers.Unknown) {
 				t.Errorf("problems %q", e.Problems)
 			}
 		})
@@ -122,10 +122,10 @@ func TestAPartitionOfUnusedLinksHasNoEffect(t *testing.T) {
 		last := &l.Events[len(l.Events)-1]
 		last.F, last.Fault.Name = "partition", "partition"
 	}
-	if r := checktest.Judged(t, &Faults{Planned: 1}, l.Events); r.Verdict != check.Valid {
+	if r := checktest.Judged(t, &Faults{Planned: 1}, l.Events); r.Verdict != checkers.Valid {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
-	if r := checktest.Judged(t, &Faults{Planned: 1, Unlinked: true}, l.Events); r.Verdict != check.Unknown || !strings.Contains(r.Summary, "by .Dial") {
+	if r := checktest.Judged(t, &Faults{Planned: 1, Unlinked: true}, l.Events); r.Verdict != checkers.Unknown || !strings.Contains(r.Summary, "by .Dial") {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
 }
@@ -143,18 +143,18 @@ func TestRandomFaultsMayGetIntoEachOthersWay(t *testing.T) {
 	late := step{phase: histories.Missed, drawn: "all", beside: killed, late: true}
 	for name, test := range map[string]struct {
 		steps   []step
-		want    check.Verdict
+		want    checkers.Verdict
 		says    string
 		skipped int
 	}{
-		"one skipped":                          {[]step{ok, ok, skipped}, check.Valid, "2 faults injected and healed", 1},
-		"one failed with no other active":      {[]step{ok, ok, {phase: histories.Missed, drawn: "all"}}, check.Unknown, "fault 3 (pause of one, n1): did not take effect", 0},
-		"one of a written schedule":            {[]step{ok, ok, {phase: histories.Missed, beside: killed}}, check.Unknown, "fault 3 (pause of one, n1): did not take effect", 0},
-		"one that cannot be healed":            {[]step{ok, ok, {phase: histories.Stuck, drawn: "all", beside: killed}}, check.Unknown, "not healed", 0},
-		"more than half skipped":               {[]step{ok, skipped, skipped}, check.Unknown, "2 of 3 random faults were skipped", 2},
-		"more than half without time":          {[]step{ok, skipped, late, late}, check.Valid, "skipped because of other active faults: 1; not in full effect before the end: 2", 1},
-		"all without time":                     {[]step{late, late}, check.Unknown, "before any of 2 random faults began", 0},
-		"everything of one entry of --nemesis": {[]step{ok, ok, ok, {phase: histories.Missed, drawn: "disk", beside: killed}}, check.Unknown, `no fault of "disk" took effect: fault 4 (pause of one, n1): no such process; active then: kill (step 9)`, 1},
+		"one skipped":                          {[]step{ok, ok, skipped}, checkers.Valid, "2 faults injected and healed", 1},
+		"one failed with no other active":      {[]step{ok, ok, {phase: histories.Missed, drawn: "all"}}, checkers.Unknown, "fault 3 (pause of one, n1): did not take effect", 0},
+		"one of a written schedule":            {[]step{ok, ok, {phase: histories.Missed, beside: killed}}, checkers.Unknown, "fault 3 (pause of one, n1): did not take effect", 0},
+		"one that cannot be healed":            {[]step{ok, ok, {phase: histories.Stuck, drawn: "all", beside: killed}}, checkers.Unknown, "not healed", 0},
+		"more than half skipped":               {[]step{ok, skipped, skipped}, checkers.Unknown, "2 of 3 random faults were skipped", 2},
+		"more than half without time":          {[]step{ok, skipped, late, late}, checkers.Valid, "skipped because of other active faults: 1; not in full effect before the end: 2", 1},
+		"all without time":                     {[]step{late, late}, checkers.Unknown, "before any of 2 random faults began", 0},
+		"everything of one entry of --nemesis": {[]step{ok, ok, ok, {phase: histories.Missed, drawn: "disk", beside: killed}}, checkers.Unknown, `no fault of "disk" took effect: fault 4 (pause of one, n1): no such process; active then: kill (step 9)`, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := new(checktest.Timeline)
@@ -173,15 +173,15 @@ func TestRandomFaultsMayGetIntoEachOthersWay(t *testing.T) {
 				}
 			}
 			got := checktest.Judged(t, &Faults{Planned: len(test.steps)}, l.Events)
-			if got.Verdict != test.want || !strings.Contains(got.Summary, test.says) || check.Find[*check.FaultsEvidence](got).Skipped != test.skipped {
-				t.Errorf("%s: %s (%d skipped), want %s: %s (%d skipped)", got.Verdict, got.Summary, check.Find[*check.FaultsEvidence](got).Skipped, test.want, test.says, test.skipped)
+			if got.Verdict != test.want || !strings.Contains(got.Summary, test.says) || checkers.Find[*checkers.FaultsEvidence](got).Skipped != test.skipped {
+				t.Errorf("%s: %s (%d skipped), want %s: %s (%d skipped)", got.Verdict, got.Summary, checkers.Find[*checkers.FaultsEvidence](got).Skipped, test.want, test.says, test.skipped)
 			}
 		})
 	}
 }
 
 func TestOnlyAChangeWithALimitMayBeGivenUp(t *testing.T) {
-	for limit, want := range map[string]check.Verdict{"300ms": check.Valid, "0s": check.Unknown} {
+	for limit, want := range map[string]checkers.Verdict{"300ms": checkers.Valid, "0s": checkers.Unknown} {
 		l := new(checktest.Timeline)
 		for i, phase := range []histories.Phase{histories.Inject, histories.TookEffect, histories.Heal, histories.Healed} {
 			l.Fault(float64(i), 1, phase, "n1")

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Integrity reports the damaged files of a run. It is never invalid: what is missing may hide a violation, but does not
@@ -18,10 +18,10 @@ type Integrity struct{}
 func (Integrity) Name() string { return "integrity" }
 
 // Check returns unknown if a file is damaged.
-func (Integrity) Check(_ context.Context, run *check.Run) check.Result {
+func (Integrity) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	reasons := lists.Map(slices.Sorted(maps.Keys(run.Damaged)), func(path string) string { return run.Damaged[path].Why })
 	if len(reasons) == 0 {
-		return check.Result{Verdict: check.Valid, Summary: "no file was changed after the run"}
+		return checkers.Result{Verdict: checkers.Valid, Summary: "no file was changed after the run"}
 	}
-	return check.Result{Verdict: check.Unknown, Summary: "incomplete evidence: " + strings.Join(reasons, "; ")}
+	return checkers.Result{Verdict: checkers.Unknown, Summary: "incomplete evidence: " + strings.Join(reasons, "; ")}
 }

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // silence is the time in which a fault keeps a node from answering, from the proof of its effect to the command that
@@ -27,7 +27,7 @@ type contradiction struct {
 // contradictions returns, by fault, the requests that a node received and answered while the fault should have kept it
 // down or paused. A request counts only if both its invocation and its completion lie within the fault, so an answer
 // that was under way, or that follows the command to heal, does not. For direct, see [Faults].DirectClients.
-func contradictions(run *check.Run, direct bool) map[int]*contradiction {
+func contradictions(run *checkers.Run, direct bool) map[int]*contradiction {
 	silences := silencesOf(run)
 	found := make(map[int]*contradiction)
 	var pairs histories.Pairing
@@ -70,7 +70,7 @@ func needsNode(invoke *histories.Event, direct bool) bool {
 
 // silencesOf returns the silences of each node. A restart undoes a pause, so a fault that may restart a process ends
 // the silences of other faults on its node, and none begins while it is active.
-func silencesOf(run *check.Run) map[string][]silence {
+func silencesOf(run *checkers.Run) map[string][]silence {
 	steps := histories.FaultIntervals(run.History)
 	restarting := lists.Filter(steps, func(step histories.FaultInterval) bool {
 		effect := run.Faults.Of(step.Fault.Name)
@@ -94,7 +94,7 @@ func silencesOf(run *check.Run) map[string][]silence {
 			silences[node] = append(silences[node], s)
 		}
 	}
-	for _, loss := range check.Losses(run.History) { // The agent has healed its faults at an unknown time.
+	for _, loss := range checkers.Losses(run.History) { // The agent has healed its faults at an unknown time.
 		delete(silences, loss.Node)
 	}
 	return silences
@@ -109,5 +109,5 @@ func (c *contradiction) explain(effect histories.FaultEffect) string {
 	return fmt.Sprintf("did not take effect: %s got an answer although the node was supposed to be %s, first a %s on "+
 		"%s at %s; the process that answers is not a descendant of the node's start command, so start the server "+
 		"directly instead of through a service manager or a container engine, and check that no other server has its port",
-		words.Plural(c.answers, "request"), state, c.first.F, c.first.Node, check.Seconds(c.first.Time))
+		words.Plural(c.answers, "request"), state, c.first.F, c.first.Node, checkers.Seconds(c.first.Time))
 }

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -44,11 +44,11 @@ func TestAnAnswerOfASilencedNodeContradictsItsFault(t *testing.T) {
 		"a fault that lets nodes answer":    {script: during("1 partition n1 n2", write)},
 		"the agent was lost, and so healed": {script: during(all, write+"lost n1; ")},
 	} {
-		run := &check.Run{Nodes: []string{"n1", "n2"}, History: checktest.Scripted(strings.TrimSuffix(c.script, "; ")), Faults: effects}
+		run := &checkers.Run{Nodes: []string{"n1", "n2"}, History: checktest.Scripted(strings.TrimSuffix(c.script, "; ")), Faults: effects}
 		for direct, fires := range map[bool]bool{true: c.direct, false: c.anyway} {
 			got := (&Faults{DirectClients: direct}).Check(t.Context(), run)
 			says := strings.Contains(got.Summary, "1 request got an answer") && strings.Contains(got.Summary, "start the server")
-			if (got.Verdict == check.Unknown) != fires || says != fires {
+			if (got.Verdict == checkers.Unknown) != fires || says != fires {
 				t.Errorf("%s, direct clients %v: %s: %s", name, direct, got.Verdict, got.Summary)
 			}
 		}
@@ -63,7 +63,7 @@ func TestUpdatesInAResultDoNotContradictAFault(t *testing.T) {
 		if events[3].Value = writes; requested {
 			events[2].Value = writes
 		}
-		run := &check.Run{Nodes: []string{"n1"}, History: events, Faults: histories.FaultEffects{"pause": {Silences: true}}}
+		run := &checkers.Run{Nodes: []string{"n1"}, History: events, Faults: histories.FaultEffects{"pause": {Silences: true}}}
 		if found := contradictions(run, true); (len(found) > 0) != requested {
 			t.Errorf("the request has the writes too: %t; %d contradictions", requested, len(found))
 		}
@@ -71,7 +71,7 @@ func TestUpdatesInAResultDoNotContradictAFault(t *testing.T) {
 }
 
 func TestAnUnknownLeaderIsNotCountedAsZero(t *testing.T) {
-	run := &check.Run{History: checktest.Scripted("inject 1 pause n1; landed 1 pause n1; heal 1 pause n1; healed 1 pause n1")}
+	run := &checkers.Run{History: checktest.Scripted("inject 1 pause n1; landed 1 pause n1; heal 1 pause n1; healed 1 pause n1")}
 	status := histories.Event{Process: histories.Observer, Node: "n2", Status: &histories.Status{Up: true, Role: "leader"}}
 	for _, known := range []bool{false, true} {
 		if known {

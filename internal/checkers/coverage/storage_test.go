@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 func TestADiskFaultCountsOnlyIfItReachedTheData(t *testing.T) {
@@ -14,18 +14,18 @@ func TestADiskFaultCountsOnlyIfItReachedTheData(t *testing.T) {
 	split := histories.Storage{Node: "n1", Data: "/n1/data", Used: true, ReadBack: []string{"/wal/1"}}
 	for name, c := range map[string]struct {
 		records []histories.Storage // one for each fault
-		want    check.Verdict
+		want    checkers.Verdict
 		says    string
 	}{
-		"state in data":       {[]histories.Storage{used}, check.Valid, ""},
-		"state only later":    {[]histories.Storage{unused, used}, check.Valid, ""},
-		"nothing in data":     {[]histories.Storage{unused}, check.Unknown, "it wrote /n1/state/wal"},
-		"no file at all":      {[]histories.Storage{{Node: "n2"}}, check.Unknown, "no other file"},
-		"a proxy":             {[]histories.Storage{used, {Node: "n2"}}, check.Valid, ""},
-		"one of two":          {[]histories.Storage{unused, {Node: "n2", Used: true}}, check.Unknown, "n1 has stored nothing"},
-		"a part of the state": {[]histories.Storage{split}, check.Unknown, "keeps its state in /wal/1"},
+		"state in data":       {[]histories.Storage{used}, checkers.Valid, ""},
+		"state only later":    {[]histories.Storage{unused, used}, checkers.Valid, ""},
+		"nothing in data":     {[]histories.Storage{unused}, checkers.Unknown, "it wrote /n1/state/wal"},
+		"no file at all":      {[]histories.Storage{{Node: "n2"}}, checkers.Unknown, "no other file"},
+		"a proxy":             {[]histories.Storage{used, {Node: "n2"}}, checkers.Valid, ""},
+		"one of two":          {[]histories.Storage{unused, {Node: "n2", Used: true}}, checkers.Unknown, "n1 has stored nothing"},
+		"a part of the state": {[]histories.Storage{split}, checkers.Unknown, "keeps its state in /wal/1"},
 	} {
-		run := new(check.Run)
+		run := new(checkers.Run)
 		for i, storage := range c.records {
 			fault := histories.Fault{ID: i + 1, Name: "power-failure", Nodes: []string{"n1"}, Proof: []string{"done"}}
 			active, healed := fault, fault

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 )
 
 // LeaseChecker returns the checker of a lock that its owner loses when a lease has passed since the grant or
@@ -91,7 +92,7 @@ func judgeOverlaps(run *checkers.Run, found *checkers.Findings, overlaps []check
 		return found.Result()
 	}
 	all := checkers.Result{Verdict: checkers.Invalid}.WithFindings(slices.Clone(overlaps)...)
-	judged := checkers.ApplyExcuses(run, all).Findings()
+	judged := excuses.ApplyExcuses(run, all).Findings()
 	var undecided []checkers.Finding
 	for i, f := range judged {
 		switch {
@@ -110,7 +111,7 @@ func judgeOverlaps(run *checkers.Run, found *checkers.Findings, overlaps []check
 	const maxListed = 20
 	if len(undecided) > 0 {
 		overlap := checkers.Result{Verdict: checkers.Invalid, Summary: undecided[0].Text}
-		return checkers.ApplyExcuses(run, overlap.WithFindings(undecided[:min(len(undecided), maxListed)]...))
+		return excuses.ApplyExcuses(run, overlap.WithFindings(undecided[:min(len(undecided), maxListed)]...))
 	}
 	return result.WithFindings(judged[:min(len(judged), maxListed)]...)
 }

@@ -1,8 +1,8 @@
 package excuses
 
 import (
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
@@ -13,11 +13,11 @@ import (
 type ExcusingCase struct {
 	Rule    string
 	Events  []histories.Event
-	Damage  []check.BrokenAssumption
-	Crash   check.Stop
-	Assumes check.Premise
+	Damage  []checkers.BrokenAssumption
+	Crash   checkers.Stop
+	Assumes checkers.Premise
 	Demand  demands.Scope
-	Setup   func(*check.Run) // may be nil
+	Setup   func(*checkers.Run) // may be nil
 	// These have an x for each finding that the rule covers: before, during and after on n1, and then on n2.
 	OfSafety, OfLiveness, OfCrash string
 }
@@ -33,43 +33,43 @@ func delayedDisk(kind, delay string) []histories.Event {
 }
 
 // occurring returns the setup of a case for a known bug that occurs until a second, or with 0 until the end.
-func occurring(kind string, to float64) func(*check.Run) {
-	return func(r *check.Run) {
+func occurring(kind string, to float64) func(*checkers.Run) {
+	return func(r *checkers.Run) {
 		r.Occurrences = []known.Occurrence{{Kind: kind, From: checktest.Second(10), To: checktest.Second(to)}}
 	}
 }
 
 // doubting returns the setup of a case for a row of doubts.
-func doubting(rule string) func(*check.Run) {
-	return func(r *check.Run) {
+func doubting(rule string) func(*checkers.Run) {
+	return func(r *checkers.Run) {
 		r.Doubts = []doubts.Doubt{{Rule: rule, Nodes: []string{"n1"}, From: checktest.Second(10), To: checktest.Second(20), Reason: "it may be"}}
 	}
 }
 
 func ExcusingCases() []ExcusingCase {
 	type events = []histories.Event
-	says := func(line string) check.Stop { return check.Stop{Output: []string{line}, KnownText: line} }
-	flipped := func(fault string) []check.BrokenAssumption {
-		return []check.BrokenAssumption{{Node: "n1", At: checktest.Second(10), Faults: fault, Corrupts: true, Detectable: true}}
+	says := func(line string) checkers.Stop { return checkers.Stop{Output: []string{line}, KnownText: line} }
+	flipped := func(fault string) []checkers.BrokenAssumption {
+		return []checkers.BrokenAssumption{{Node: "n1", At: checktest.Second(10), Faults: fault, Corrupts: true, Detectable: true}}
 	}
-	thread := func(message string) check.Stop {
-		return check.Stop{Line: &check.LogLine{Number: 1, Text: "thread 'a' panicked at a.rs:1:1:", After: []string{message}}}
+	thread := func(message string) checkers.Stop {
+		return checkers.Stop{Line: &checkers.LogLine{Number: 1, Text: "thread 'a' panicked at a.rs:1:1:", After: []string{message}}}
 	}
 	const always, fromThen, ownFromThen, ownDuring = "xxx xxx", "-xx -xx", "-xx ---", "-x- ---"
 	killed := &histories.Exit{Signal: "SIGKILL"}
-	oddPanic := check.Stop{Line: &check.LogLine{Number: 1, Text: "panic: no way", Ended: "exit status 2"}}
+	oddPanic := checkers.Stop{Line: &checkers.LogLine{Number: 1, Text: "panic: no way", Ended: "exit status 2"}}
 	cut := checktest.StepOf("partition")
 	cut[0].Fault.Cut = []string{"n1>n2"}
 	return []ExcusingCase{
 		{Rule: "keyless-group", Demand: demands.SendsNoRequest, OfLiveness: always},
 		{Rule: "keyless-group"},
 		{Rule: "unasked-node", Demand: demands.MetByAnyNode},
-		{Rule: "log-ignore", Crash: check.Stop{Ignored: true}, OfSafety: always, OfCrash: always},
+		{Rule: "log-ignore", Crash: checkers.Stop{Ignored: true}, OfSafety: always, OfCrash: always},
 		{Rule: "injected-error", Events: checktest.StepOf("disk"), Crash: says("panic: EIO"), OfCrash: ownDuring},
 		{Rule: "injected-error", Events: checktest.StepOf("disk"), Crash: says("panic: two leaders")},
 		{Rule: "injected-error", Events: checktest.StepOf("pause"), Crash: says("panic: EIO")},
 		{Rule: "unclear-stop", Events: checktest.StepOf("disk"), Crash: says("error 17"), OfCrash: ownDuring},
-		{Rule: "removal", Events: checktest.StepOf("remove"), Crash: check.Stop{Exit: &histories.Exit{}}, OfCrash: ownDuring},
+		{Rule: "removal", Events: checktest.StepOf("remove"), Crash: checkers.Stop{Exit: &histories.Exit{}}, OfCrash: ownDuring},
 		{Rule: "join-error", Events: append(checktest.StepOf("remove"), checktest.StatusEvent(21, true)), Crash: says("stale members"), OfCrash: ownDuring},
 		{Rule: "watchdog", Events: delayedDisk("stall", "20ms"), Crash: says("disk stall detected"), OfCrash: ownDuring},
 		{Rule: "watchdog", Events: delayedDisk("slow", "1m"), Crash: says("disk stall detected"), OfCrash: ownDuring},
@@ -82,18 +82,18 @@ func ExcusingCases() []ExcusingCase {
 		{Rule: "lost-connection", Events: cut, Crash: thread("assertion failed: timeout > 0")},
 		{Rule: "possible-disconnection", Crash: thread("BrokenPipe"), OfCrash: always},
 		{Rule: "possible-disconnection", Events: cut, Crash: thread("UnexpectedEof"), OfCrash: always},
-		{Rule: "wrong-setup", Crash: check.Stop{Line: &check.LogLine{Number: 1, Text: "panic: bad -lisen", Ended: "exit status 2"}}, OfCrash: always},
-		{Rule: "wrong-setup", Crash: oddPanic, Setup: func(r *check.Run) { r.SetupFailed = true }, OfCrash: always},
+		{Rule: "wrong-setup", Crash: checkers.Stop{Line: &checkers.LogLine{Number: 1, Text: "panic: bad -lisen", Ended: "exit status 2"}}, OfCrash: always},
+		{Rule: "wrong-setup", Crash: oddPanic, Setup: func(r *checkers.Run) { r.SetupFailed = true }, OfCrash: always},
 		{Rule: "wrong-setup", Crash: oddPanic},
-		{Rule: "bypassed-cut", Events: cut, Setup: func(r *check.Run) { r.LinksUnused = true }, OfLiveness: "-x- -x-"},
+		{Rule: "bypassed-cut", Events: cut, Setup: func(r *checkers.Run) { r.LinksUnused = true }, OfLiveness: "-x- -x-"},
 		{Rule: "bypassed-cut", Events: cut},
-		{Rule: "bypassed-cut", Events: checktest.StepOf("pause"), Setup: func(r *check.Run) { r.LinksUnused = true }},
+		{Rule: "bypassed-cut", Events: checktest.StepOf("pause"), Setup: func(r *checkers.Run) { r.LinksUnused = true }},
 		{Rule: doubts.MissingBeginning, Setup: doubting(doubts.MissingBeginning), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
 		{Rule: doubts.InitialZero, Setup: doubting(doubts.InitialZero), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
 		{Rule: doubts.UnstatedLease, Setup: doubting(doubts.UnstatedLease), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
 		{Rule: doubts.UncertainMeaning, Setup: doubting(doubts.UncertainMeaning), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
-		{Rule: "exact-trace", Setup: func(r *check.Run) { r.RefutedByTraces = []string{""} }, OfSafety: always},
-		{Rule: "exact-trace", Setup: func(r *check.Run) { r.RefutedByTraces = []string{"another"} }},
+		{Rule: "exact-trace", Setup: func(r *checkers.Run) { r.RefutedByTraces = []string{""} }, OfSafety: always},
+		{Rule: "exact-trace", Setup: func(r *checkers.Run) { r.RefutedByTraces = []string{"another"} }},
 		{Rule: doubts.DisturbedWitness, Setup: doubting(doubts.DisturbedWitness), OfSafety: ownDuring},
 		{Rule: doubts.UncheckedIndexes, Setup: doubting(doubts.UncheckedIndexes), OfSafety: ownDuring},
 		{Rule: doubts.UnknownVoters, Setup: doubting(doubts.UnknownVoters), OfSafety: ownDuring, OfLiveness: ownDuring},
@@ -104,12 +104,12 @@ func ExcusingCases() []ExcusingCase {
 		{Rule: doubts.UnprovenObservation, Setup: doubting(doubts.UnprovenObservation), OfSafety: ownDuring},
 		{Rule: doubts.Mistake, Setup: doubting(doubts.Mistake), OfSafety: ownDuring, OfLiveness: ownDuring},
 		{Rule: doubts.MistakenStart, Setup: doubting(doubts.MistakenStart), OfCrash: ownDuring},
-		{Rule: check.RuleEndedLease, Events: checktest.StepOf("clock"), Assumes: check.SteadyClocks, OfSafety: "-x- -x-"},
-		{Rule: "possible-lease-end", Events: checktest.StepOf("pause"), Assumes: check.NoFaultYet, OfSafety: fromThen},
-		{Rule: check.RuleEndedLease, Events: checktest.StepOf("pause"), Assumes: check.SteadyClocks},
-		{Rule: check.RuleEndedLease, Events: checktest.StepOf("clock")},
-		{Rule: "not-ready", Crash: check.Stop{InSetup: true}, OfCrash: always},
-		{Rule: "machine", Crash: check.Stop{Exit: killed}, OfCrash: always},
+		{Rule: checkers.RuleEndedLease, Events: checktest.StepOf("clock"), Assumes: checkers.SteadyClocks, OfSafety: "-x- -x-"},
+		{Rule: "possible-lease-end", Events: checktest.StepOf("pause"), Assumes: checkers.NoFaultYet, OfSafety: fromThen},
+		{Rule: checkers.RuleEndedLease, Events: checktest.StepOf("pause"), Assumes: checkers.SteadyClocks},
+		{Rule: checkers.RuleEndedLease, Events: checktest.StepOf("clock")},
+		{Rule: "not-ready", Crash: checkers.Stop{InSetup: true}, OfCrash: always},
+		{Rule: "machine", Crash: checkers.Stop{Exit: killed}, OfCrash: always},
 		{Rule: "lost-host", Events: events{checktest.ObservedEvent(10, histories.Event{F: histories.Lost})}, OfLiveness: fromThen, OfCrash: ownFromThen},
 		{Rule: "known", Crash: says("an old bug"), OfSafety: always, OfLiveness: always, OfCrash: always},
 		{Rule: "known", Setup: occurring(known.Any, 0), OfSafety: fromThen, OfLiveness: fromThen, OfCrash: fromThen},
@@ -126,6 +126,6 @@ func ExcusingCases() []ExcusingCase {
 		{Rule: "detected-damage", Events: checktest.StepOf("file"), Damage: flipped("file flip"), OfLiveness: fromThen, OfCrash: ownFromThen},
 		{Rule: "detected-damage", Events: checktest.StepOf("file"), Damage: flipped("file flip"), Crash: says("bad checksum"), OfLiveness: fromThen, OfCrash: fromThen},
 		{Rule: "detected-damage", Events: checktest.Garbled(), Damage: flipped("packet garble"), OfLiveness: "-x- -x-", OfCrash: "-x- -x-"},
-		{Rule: "damage", Events: checktest.StepOf("amnesia"), Damage: []check.BrokenAssumption{{Node: "n1", At: checktest.Second(10), Faults: "amnesia"}}, OfSafety: fromThen, OfLiveness: fromThen, OfCrash: fromThen},
+		{Rule: "damage", Events: checktest.StepOf("amnesia"), Damage: []checkers.BrokenAssumption{{Node: "n1", At: checktest.Second(10), Faults: "amnesia"}}, OfSafety: fromThen, OfLiveness: fromThen, OfCrash: fromThen},
 	}
 }

@@ -4,28 +4,28 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
 
 // checkersOfStorage compare what a node has with what it had, so they find fault with any node that has lost its data.
-var checkersOfStorage = []string{check.InvariantsName, check.FsyncsName}
+var checkersOfStorage = []string{checkers.InvariantsName, checkers.FsyncsName}
 
 // breaksPromise reports whether a finding counts although a node has lost its data, because the system has promised to
 // take that node back. The node must then run and join in any case. Other findings count only if the other nodes have
 // kept everything, since no system can return a write whose last copy is gone.
-func (x *Excuser) breaksPromise(b check.BrokenAssumption, f *check.Finding) bool {
+func (x *Excuser) breaksPromise(b checkers.BrokenAssumption, f *checkers.Finding) bool {
 	if !IsPromised(x.Run, x.faults, b) {
 		return false
 	}
 	mayHarm := func(step histories.FaultInterval) bool {
 		return step.Fault.Beyond != "" && slices.Contains(step.Fault.Nodes, b.Node) && !x.isHarmless(step)
 	}
-	isAboutJoining := f.IsOn(b.Node) && (f.Class != check.ClassSafety || x.checker == demands.OneCluster)
-	isAboutStorage := f.Damage != check.AnyDamage || slices.Contains(checkersOfStorage, x.checker)
+	isAboutJoining := f.IsOn(b.Node) && (f.Class != checkers.ClassSafety || x.checker == demands.OneCluster)
+	isAboutStorage := f.Damage != checkers.AnyDamage || slices.Contains(checkersOfStorage, x.checker)
 	return isAboutJoining || !isAboutStorage && !slices.ContainsFunc(x.faults, mayHarm)
 }
 
@@ -86,7 +86,7 @@ func (x *Excuser) leadAlone(from, to time.Duration, nodes ...string) bool {
 }
 
 // IsPromised reports whether all steps of some damage demand that their nodes join again.
-func IsPromised(run *check.Run, faults []histories.FaultInterval, b check.BrokenAssumption) bool {
+func IsPromised(run *checkers.Run, faults []histories.FaultInterval, b checkers.BrokenAssumption) bool {
 	steps := lists.Filter(faults, func(step histories.FaultInterval) bool {
 		return step.Fault.Name == b.Faults && step.Fault.Beyond != ""
 	})

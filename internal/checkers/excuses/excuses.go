@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
@@ -23,10 +23,10 @@ import (
 type row struct {
 	// excuse has the name of the row and its ground, from which the verdict follows.
 	excuse  grounds.Excuse
-	classes []check.Class
+	classes []checkers.Class
 	// reason returns why the row covers a finding of one of its classes, or "" if it does not. The comment of each such
 	// function describes a bug that looks like the excused behaviour, and says why the row does not let it pass.
-	reason func(*Excuser, *check.Finding) string
+	reason func(*Excuser, *checkers.Finding) string
 	// allowsExit is set if the reason names a fault, and continues the words "a process may exit".
 	allowsExit bool
 
@@ -37,19 +37,19 @@ type row struct {
 }
 
 // verdict returns what a finding counts as if the row covers it.
-func (r row) verdict() check.Verdict {
+func (r row) verdict() checkers.Verdict {
 	if r.excuse.Ground().Suffices() {
-		return check.Valid
+		return checkers.Valid
 	}
-	return check.Unknown
+	return checkers.Unknown
 }
 
 var (
-	onlySafety   = []check.Class{check.ClassSafety}
-	onlyCrash    = []check.Class{check.ClassCrash}
-	onlyLiveness = []check.Class{check.ClassLiveness}
-	notSafety    = []check.Class{check.ClassLiveness, check.ClassCrash}
-	everyClass   = []check.Class{check.ClassSafety, check.ClassLiveness, check.ClassCrash}
+	onlySafety   = []checkers.Class{checkers.ClassSafety}
+	onlyCrash    = []checkers.Class{checkers.ClassCrash}
+	onlyLiveness = []checkers.Class{checkers.ClassLiveness}
+	notSafety    = []checkers.Class{checkers.ClassLiveness, checkers.ClassCrash}
+	everyClass   = []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness, checkers.ClassCrash}
 )
 
 // table is the table of excuses. The first row that covers a finding applies, and a finding that no row covers
@@ -67,7 +67,7 @@ var table = []row{
 	},
 	{
 		excuse:  grounds.ByStatement("log-ignore"),
-		classes: []check.Class{check.ClassSafety, check.ClassCrash}, reason: (*Excuser).ignoredLine,
+		classes: []checkers.Class{checkers.ClassSafety, checkers.ClassCrash}, reason: (*Excuser).ignoredLine,
 		what: "`--log-ignore` matches the forbidden line of a log. An exit still counts.",
 	},
 	{
@@ -226,7 +226,7 @@ var table = []row{
 		"check `status.last` and `status.commit` with `checker conform`",
 		"Statuses have confirmed a suspicion, but the run could not test "+
 			"what their indexes mean."),
-	doubtRow(doubts.UnknownVoters, []check.Class{check.ClassSafety, check.ClassLiveness},
+	doubtRow(doubts.UnknownVoters, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"add `members.list` to the system file",
 		"The finding depends on who votes, and the "+
 			"system [may have changed its members](administration.md#a-system-that-manages-its-members) by itself."),
@@ -249,7 +249,7 @@ var table = []row{
 		"state `flexible-quorums` or `manages-members`, or run the rule again",
 		"A script saw [what its rule forbids](rules.md#results), but a "+
 			"late status, an incomplete cut or another kind of quorum may explain that."),
-	doubtRow(doubts.Mistake, []check.Class{check.ClassSafety, check.ClassLiveness},
+	doubtRow(doubts.Mistake, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"correct the line that `mistake` in verdict.json names",
 		"The run has shown [a wrong setup](#a-wrong-setup), "+
 			"and the finding depends on the part that is wrong."),
@@ -262,8 +262,8 @@ var table = []row{
 // doubtRow returns the row for the doubts of a run that name it.
 //
 // A doubt is always a guess. A bug at another node, at another time or of another checker is not covered.
-func doubtRow(name string, classes []check.Class, remedy, what string) row {
-	reason := func(x *Excuser, f *check.Finding) string {
+func doubtRow(name string, classes []checkers.Class, remedy, what string) row {
+	reason := func(x *Excuser, f *checkers.Finding) string {
 		for _, doubt := range x.Run.Doubts {
 			if doubt.Rule == name && doubt.Covers(x.checker, f.Nodes, f.From, f.To) {
 				return doubt.Reason
@@ -277,11 +277,11 @@ func doubtRow(name string, classes []check.Class, remedy, what string) row {
 // ApplyExcuses gives each finding of an invalid result its excuse, if it has one, and returns the result that the most
 // severe findings make. judging.JudgeAll calls it for every checker. A further call looks only at findings that still
 // count.
-func ApplyExcuses(run *check.Run, r check.Result) check.Result {
-	if r.EffectiveVerdict() != check.Invalid {
+func ApplyExcuses(run *checkers.Run, r checkers.Result) checkers.Result {
+	if r.EffectiveVerdict() != checkers.Invalid {
 		return r
 	}
-	findings := check.FindingsOf(run, r)
+	findings := checkers.FindingsOf(run, r)
 	x := New(run)
 	x.checker = r.Checker
 	changed := false
@@ -294,18 +294,18 @@ func ApplyExcuses(run *check.Run, r check.Result) check.Result {
 	if !changed {
 		return r.WithFindings(findings...)
 	}
-	deciding := check.MostSevere(findings)
+	deciding := checkers.MostSevere(findings)
 	first := deciding[0]
 	if len(deciding) < len(findings) {
 		r = r.About(first, deciding[1:]...)
 	}
 	r = x.Decide(r, findings)
 	switch r.Verdict {
-	case check.Invalid:
+	case checkers.Invalid:
 		return r
-	case check.Unknown:
+	case checkers.Unknown:
 		r.Summary += "; but " + first.Excuse.Reason + AdviceFor(first)
-	case check.Valid:
+	case checkers.Valid:
 		r = withoutViolations(r)
 	}
 	r.Title = ""
@@ -314,36 +314,36 @@ func ApplyExcuses(run *check.Run, r check.Result) check.Result {
 
 // withoutViolations completes a result whose findings are all allowed. It is valid only if no other violation can be
 // hidden behind them.
-func withoutViolations(r check.Result) check.Result {
+func withoutViolations(r checkers.Result) checkers.Result {
 	first := r.Findings()[0]
 	r.Summary = "only excused findings (" + first.Excuse.Reason + "): " + first.Text
-	if slices.ContainsFunc(r.Findings(), func(f check.Finding) bool { return f.MayHideOthers }) {
-		r.Verdict = check.Unknown
+	if slices.ContainsFunc(r.Findings(), func(f checkers.Finding) bool { return f.MayHideOthers }) {
+		r.Verdict = checkers.Unknown
 		r.Summary = "the check cannot see past a known finding: " + first.Text
 	}
-	r.Evidence = check.WithoutViolations(r.Evidence)
+	r.Evidence = checkers.WithoutViolations(r.Evidence)
 	return r
 }
 
 // Excuser has what the rows of the table need to know of a run.
 type Excuser struct {
-	Run    *check.Run
+	Run    *checkers.Run
 	faults []histories.FaultInterval
 	steps  []windows.Step
 	joins  []windows.Join
-	losses []check.Loss
+	losses []checkers.Loss
 	// Exits has the exits with their excuses, because a node that has exited cannot serve.
-	Exits []check.Finding
+	Exits []checkers.Finding
 
 	// checker names the checker whose findings are judged.
 	checker string
 }
 
 // New returns the excuser of a run, which has already judged its exits.
-func New(run *check.Run) *Excuser {
+func New(run *checkers.Run) *Excuser {
 	x := &Excuser{
 		Run: run, faults: histories.FaultIntervals(run.History), joins: windows.Joins(run),
-		losses: check.Losses(run.History), Exits: check.ExitFindings(run, true),
+		losses: checkers.Losses(run.History), Exits: checkers.ExitFindings(run, true),
 	}
 	x.steps = windows.Steps(run, x.faults, x.Exits)
 	x.ExcuseAll(x.Exits)
@@ -351,9 +351,9 @@ func New(run *check.Run) *Excuser {
 }
 
 // Excuse applies the table to a finding. It is the only function that creates a [check.Excuse].
-func (x *Excuser) Excuse(f *check.Finding) {
-	if f.Class == check.ClassCrash && f.Stop == nil { // The finding is from a checker that is not built in.
-		f.Stop = &check.Stop{Output: strings.Split(f.Text, "\n"), Untimed: f.From != f.To}
+func (x *Excuser) Excuse(f *checkers.Finding) {
+	if f.Class == checkers.ClassCrash && f.Stop == nil { // The finding is from a checker that is not built in.
+		f.Stop = &checkers.Stop{Output: strings.Split(f.Text, "\n"), Untimed: f.From != f.To}
 	}
 	for _, rule := range table {
 		if !slices.Contains(rule.classes, f.Class) {
@@ -366,7 +366,7 @@ func (x *Excuser) Excuse(f *check.Finding) {
 		if rule.allowsExit {
 			reason = "a process may exit " + reason
 		}
-		f.Excuse = &check.Excuse{
+		f.Excuse = &checkers.Excuse{
 			Rule: rule.excuse.Name(), Reason: reason, Verdict: rule.verdict(), Ground: rule.excuse.Ground(),
 			Remedy: rule.excuse.Remedy(),
 		}
@@ -375,7 +375,7 @@ func (x *Excuser) Excuse(f *check.Finding) {
 }
 
 // ExcuseAll applies the table to each of the findings.
-func (x *Excuser) ExcuseAll(findings []check.Finding) {
+func (x *Excuser) ExcuseAll(findings []checkers.Finding) {
 	for i := range findings {
 		x.Excuse(&findings[i])
 	}
@@ -383,21 +383,21 @@ func (x *Excuser) ExcuseAll(findings []check.Finding) {
 
 // Decide gives a result its findings, and the verdict that follows from their excuses. After damage the verdict stays
 // invalid, so that reports still prove the violation, and Beyond makes the run unknown.
-func (x *Excuser) Decide(r check.Result, findings []check.Finding) check.Result {
-	switch deciding := check.MostSevere(findings); {
+func (x *Excuser) Decide(r checkers.Result, findings []checkers.Finding) checkers.Result {
+	switch deciding := checkers.MostSevere(findings); {
 	case len(deciding) == 0:
-		r.Verdict = check.Valid
-	case check.FollowsDamage(deciding[0]):
-		r.Verdict = check.Invalid
+		r.Verdict = checkers.Valid
+	case checkers.FollowsDamage(deciding[0]):
+		r.Verdict = checkers.Invalid
 		r.Beyond = x.nameDamage(deciding...)
 	default:
-		r.Verdict = check.VerdictOf(deciding[0])
+		r.Verdict = checkers.VerdictOf(deciding[0])
 	}
 	return r.WithFindings(findings...)
 }
 
 // AdviceFor returns the end of a summary that tells the user how to settle the guess which excuses a finding.
-func AdviceFor(f check.Finding) string {
+func AdviceFor(f checkers.Finding) string {
 	isOwn := func(r row) bool { return f.IsExcusedBy(r.excuse.Name()) && !r.isDoubt }
 	if !slices.ContainsFunc(table, isOwn) || f.Excuse.Remedy == "" {
 		return ""
@@ -407,18 +407,17 @@ func AdviceFor(f check.Finding) string {
 
 // ShownExcuse returns the reason that the evidence of a decided result shows for a crash. It is empty for the crashes
 // that make the result invalid, because reports explain the first one without a reason.
-func ShownExcuse(r check.Result, f check.Finding) string {
-	isExplained := r.Beyond != "" && check.FollowsDamage(f)
+func ShownExcuse(r checkers.Result, f checkers.Finding) string {
+	isExplained := r.Beyond != "" && checkers.FollowsDamage(f)
 	if f.Excuse == nil || isExplained {
 		return ""
 	}
 	return f.Excuse.Reason
 }
 
-func init() { check.ExitExcuser = excuseForExit }
-
-// excuseForExit implements [check.Run.ExcuseForExit].
-func excuseForExit(r *check.Run, node string, now time.Duration, exit *histories.Exit) string {
+// ForExit names the fault that explains an exit which happens now in a run in progress, for example "under step 3
+// (disk)". It returns "" if the exit is unexpected.
+func ForExit(r *checkers.Run, node string, now time.Duration, exit *histories.Exit) string {
 	run := *r
 	event := histories.Event{Time: now, Process: histories.Observer, F: histories.Exited, Node: node, Exit: exit}
 	run.History = append(slices.Clip(r.History), event)

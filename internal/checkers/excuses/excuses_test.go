@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -54,13 +54,13 @@ func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 		if c.Setup != nil {
 			c.Setup(run)
 		}
-		for class, want := range map[check.Class]string{check.ClassSafety: c.OfSafety, check.ClassLiveness: c.OfLiveness, check.ClassCrash: c.OfCrash} {
+		for class, want := range map[checkers.Class]string{checkers.ClassSafety: c.OfSafety, checkers.ClassLiveness: c.OfLiveness, checkers.ClassCrash: c.OfCrash} {
 			got := lists.Join([]string{"n1", "n2"}, " ", func(node string) string {
 				return lists.Join([]float64{5, 15, 25}, "", func(at float64) string {
-					f := check.Finding{Class: class, Nodes: []string{node}, From: checktest.Second(at), To: checktest.Second(at), Kind: "any", Assumes: c.Assumes, Stop: &c.Crash, Demand: c.Demand}
-					result := ApplyExcuses(run, check.Result{Verdict: check.Invalid}.WithFindings(f))
+					f := checkers.Finding{Class: class, Nodes: []string{node}, From: checktest.Second(at), To: checktest.Second(at), Kind: "any", Assumes: c.Assumes, Stop: &c.Crash, Demand: c.Demand}
+					result := ApplyExcuses(run, checkers.Result{Verdict: checkers.Invalid}.WithFindings(f))
 					switch f = result.Findings()[0]; {
-					case result.EffectiveVerdict() != check.VerdictOf(f):
+					case result.EffectiveVerdict() != checkers.VerdictOf(f):
 						return string(result.EffectiveVerdict())
 					case f.Excuse == nil:
 						return "-"

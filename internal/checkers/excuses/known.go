@@ -3,8 +3,8 @@ package excuses
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
@@ -12,11 +12,11 @@ import (
 //
 // A new bug can have the same symptom as a known one. So an entry that has a cause covers nothing from before that
 // cause, and a checker that cannot see past the finding does not return valid.
-func (x *Excuser) known(f *check.Finding) string {
+func (x *Excuser) known(f *checkers.Finding) string {
 	if f.Kind == "" {
 		return ""
 	}
-	isListed := x.Run.Known != nil && check.MatchesKnown(*f, x.Run.Known)
+	isListed := x.Run.Known != nil && checkers.MatchesKnown(*f, x.Run.Known)
 	if isListed || slices.ContainsFunc(x.Run.Occurrences, f.IsExplainedBy) {
 		return "it is a known finding"
 	}
@@ -27,7 +27,7 @@ func (x *Excuser) known(f *check.Finding) string {
 //
 // A cluster that had stopped serving earlier has a bug of its own, so a timeout that ended before the stop still
 // counts.
-func (x *Excuser) knownEnd(f *check.Finding) string {
+func (x *Excuser) knownEnd(f *checkers.Finding) string {
 	for i := range x.Run.History {
 		if e := &x.Run.History[i]; e.Process == histories.Observer && e.F == known.EndEvent && e.Since <= f.To {
 			return "the cause of a known bug had ended the test"

@@ -10,6 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
 
@@ -35,8 +38,8 @@ func addCase(run *checkers.Run, c excuses.ExcusingCase, node string, delay float
 
 func TestALaterFaultOrAHarmlessHabitExcusesNothing(t *testing.T) {
 	judge := func(run *checkers.Run) checkers.Verdict {
-		all := slices.Concat(checkers.Probes(run.History), checkers.EmergencyProbes(run.History), []checkers.Checker{new(checkers.Exits)})
-		return checkers.Overall(checkers.JudgeAll(t.Context(), run, all))
+		all := slices.Concat(service.Probes(run.History), service.EmergencyProbes(run.History), []checkers.Checker{new(processes.Exits)})
+		return judging.Overall(judging.JudgeAll(t.Context(), run, all))
 	}
 	outputs := []string{"panic: EIO", "panic: cannot write", "panic: nil map", "panic: two leaders", "error 17", "stale members"}
 	ofSafety := lists.Filter(demands.All(), func(d demands.Demand) bool { return d.Class == demands.Safety })

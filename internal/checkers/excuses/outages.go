@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
@@ -17,7 +17,7 @@ import (
 // keylessGroup covers a group that got no request, because a correct system may let an idle group sleep.
 //
 // A group that cannot elect a leader looks the same, so this is only a guess. It does not cover a group with a key.
-func (*Excuser) keylessGroup(f *check.Finding) string {
+func (*Excuser) keylessGroup(f *checkers.Finding) string {
 	if !f.Demand.Has(demands.SendsNoRequest) {
 		return ""
 	}
@@ -27,7 +27,7 @@ func (*Excuser) keylessGroup(f *check.Finding) string {
 // unaskedNode covers a change of the members that only the lost node may have listed.
 //
 // A change that the system has dropped looks the same, so this is only a guess. It covers nothing before the loss.
-func (x *Excuser) unaskedNode(f *check.Finding) string {
+func (x *Excuser) unaskedNode(f *checkers.Finding) string {
 	if f.Demand.Has(demands.MetByAnyNode) && len(x.losses) > 0 && x.losses[0].Since <= f.To {
 		return "the harness has lost " + x.losses[0].String()
 	}
@@ -37,10 +37,10 @@ func (x *Excuser) unaskedNode(f *check.Finding) string {
 // lostHost covers the crashes and timeouts that follow when the harness has lost a host.
 //
 // A lost host cannot make another node crash or give a wrong answer, so those findings still count.
-func (x *Excuser) lostHost(f *check.Finding) string {
+func (x *Excuser) lostHost(f *checkers.Finding) string {
 	for _, loss := range x.losses {
 		// The other nodes may have needed the lost one.
-		isAffected := f.Class == check.ClassLiveness || f.IsOn(loss.Node)
+		isAffected := f.Class == checkers.ClassLiveness || f.IsOn(loss.Node)
 		if isAffected && loss.Since <= f.To {
 			return "the harness has lost " + loss.String()
 		}
@@ -51,7 +51,7 @@ func (x *Excuser) lostHost(f *check.Finding) string {
 // overload covers a timeout that began while the machine was overloaded.
 //
 // A deadlock that began at that time looks the same, so this is only a guess. It covers no crash and no wrong answer.
-func (x *Excuser) overload(f *check.Finding) string {
+func (x *Excuser) overload(f *checkers.Finding) string {
 	for i := range x.Run.History {
 		e := &x.Run.History[i]
 		if e.F == histories.Probed && e.Key == histories.Overloaded && e.Since <= f.From && f.From <= e.Time {
@@ -65,7 +65,7 @@ func (x *Excuser) overload(f *check.Finding) string {
 // to elect no other.
 //
 // A cluster that cannot elect a leader after a real cut is not covered, because its nodes have used the cut links.
-func (x *Excuser) bypassedCut(f *check.Finding) string {
+func (x *Excuser) bypassedCut(f *checkers.Finding) string {
 	isRelied := func(step histories.FaultInterval) bool {
 		cuts := slices.ContainsFunc(step.Events, func(e histories.FaultEvent) bool { return len(e.Fault.Cut) > 0 })
 		return cuts && step.Events[0].Time <= f.To && f.From < step.First(histories.Healed).Time
@@ -79,9 +79,9 @@ func (x *Excuser) bypassedCut(f *check.Finding) string {
 // knownOutage covers the timeouts of a node that exits with a known finding at every start.
 //
 // The other nodes must serve without it as long as they are a quorum, so their timeouts are not covered then.
-func (x *Excuser) knownOutage(f *check.Finding) string {
+func (x *Excuser) knownOutage(f *checkers.Finding) string {
 	healed, _ := windows.LastHeal(x.Run.History)
-	down := x.downAfter(f, func(exit check.Finding) bool { return exit.IsExcusedBy(check.RuleKnown) && exit.To >= healed })
+	down := x.downAfter(f, func(exit checkers.Finding) bool { return exit.IsExcusedBy(checkers.RuleKnown) && exit.To >= healed })
 	if x.needs(f, down) {
 		return "a known finding keeps " + lists.And(down) + " from running"
 	}
@@ -91,26 +91,26 @@ func (x *Excuser) knownOutage(f *check.Finding) string {
 // stoppedNode covers the timeouts that follow from an exit which is undecided itself, if nothing restarted the node.
 //
 // A node that cannot start again after an injected error times out too. It is not covered, because healing restarts it.
-func (x *Excuser) stoppedNode(f *check.Finding) string {
+func (x *Excuser) stoppedNode(f *checkers.Finding) string {
 	isNeeded := func(down []string) bool {
 		return len(down) > 0 && (f.Demand.Has(demands.NeedsEveryNode) || x.needs(f, down))
 	}
-	killed := x.downAfter(f, func(exit check.Finding) bool { return exit.IsExcusedBy(check.RuleMachine) })
+	killed := x.downAfter(f, func(exit checkers.Finding) bool { return exit.IsExcusedBy(checkers.RuleMachine) })
 	if isNeeded(killed) {
 		return "the machine may have killed " + lists.And(killed)
 	}
-	stalled := x.downAfter(f, func(exit check.Finding) bool { return exit.IsExcusedBy(check.RuleUnclearStall) })
+	stalled := x.downAfter(f, func(exit checkers.Finding) bool { return exit.IsExcusedBy(checkers.RuleUnclearStall) })
 	if isNeeded(stalled) {
 		return "a watchdog may have ended " + lists.And(stalled)
 	}
-	if damaged := x.downAfter(f, check.FollowsDamage); isNeeded(damaged) {
+	if damaged := x.downAfter(f, checkers.FollowsDamage); isNeeded(damaged) {
 		return lists.And(damaged) + " exited after a fault that a correct system may not survive"
 	}
 	return ""
 }
 
 // downAfter returns the nodes that had a certain kind of exit before the end of a finding, and never served again.
-func (x *Excuser) downAfter(f *check.Finding, counts func(exit check.Finding) bool) (down []string) {
+func (x *Excuser) downAfter(f *checkers.Finding, counts func(exit checkers.Finding) bool) (down []string) {
 	for _, exit := range x.Exits {
 		node := exit.Nodes[0]
 		if !counts(exit) || exit.To > f.To || slices.Contains(down, node) {
@@ -137,7 +137,7 @@ func servesIn(events []histories.Event, node string) bool {
 }
 
 // needs reports whether a demand cannot be met without some nodes.
-func (x *Excuser) needs(f *check.Finding, down []string) bool {
+func (x *Excuser) needs(f *checkers.Finding, down []string) bool {
 	if len(down) == 0 || f.Demand.Has(demands.DuringFaults) {
 		return false
 	}
@@ -148,7 +148,7 @@ func (x *Excuser) needs(f *check.Finding, down []string) bool {
 // nodes on which a part of the fault is left, and the others only if these are no minority.
 //
 // A healthy majority that waits for a node which cannot rejoin has a bug, and is therefore not covered.
-func (x *Excuser) unhealedFault(f *check.Finding) string {
+func (x *Excuser) unhealedFault(f *checkers.Finding) string {
 	if f.Demand.Has(demands.DuringFaults) {
 		return ""
 	}
@@ -170,7 +170,7 @@ func (x *Excuser) unhealedFault(f *check.Finding) string {
 
 // wasMeantToLast reports whether the harness had chosen a quorum beside a step, whose healing the system stalled only
 // after that quorum had failed. The same bug often causes both.
-func wasMeantToLast(step histories.FaultInterval, f *check.Finding) bool {
+func wasMeantToLast(step histories.FaultInterval, f *checkers.Finding) bool {
 	heal, stuck := step.First(histories.Heal), step.Last(histories.Stuck)
 	stalledLater := heal.Happened() && heal.Time >= f.To && stuck.Happened() && stuck.Fault.Stalled
 	return f.Demand.Has(demands.ChoosesNodes) && stalledLater
@@ -182,7 +182,7 @@ func (x *Excuser) failsToRestart(step histories.FaultInterval) bool {
 	if !stuck.Happened() || !stuck.Fault.Stalled || !windows.InjectsErrors(x.Run, step.Fault) {
 		return false
 	}
-	return slices.ContainsFunc(x.Exits, func(exit check.Finding) bool {
+	return slices.ContainsFunc(x.Exits, func(exit checkers.Finding) bool {
 		isAfterHeal := exit.Position > step.First(histories.Heal).Position
 		return exit.Excuse == nil && isAfterHeal && slices.ContainsFunc(step.Fault.Nodes, exit.IsOn)
 	})
@@ -191,7 +191,7 @@ func (x *Excuser) failsToRestart(step histories.FaultInterval) bool {
 // exactTrace covers what statuses suggest if the traces refute it, because a poll can mix the fields of two moments.
 //
 // A node whose trace is cut may have violated the invariant after its end, so the traces of all nodes must be complete.
-func (x *Excuser) exactTrace(*check.Finding) string {
+func (x *Excuser) exactTrace(*checkers.Finding) string {
 	if slices.Contains(x.Run.RefutedByTraces, x.checker) {
 		return "the traces of all nodes satisfy this invariant"
 	}

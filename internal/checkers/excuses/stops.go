@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
@@ -23,7 +23,7 @@ func failsCalls(f *histories.Fault, effect histories.FaultEffect) bool {
 // Runtimes have too many ways to report exhausted resources to list them, and without memory or with damaged files they
 // may crash anywhere. But no fault allows an assertion about the state to fail, unless that is how the node refuses
 // damaged data.
-func allowsStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop) bool {
+func allowsStop(f *histories.Fault, effect histories.FaultEffect, s *checkers.Stop) bool {
 	cause := s.Cause()
 	damagesData := f.Beyond != "" || !effect.SparesData
 	switch {
@@ -40,7 +40,7 @@ func allowsStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop)
 }
 
 // refutesStop reports whether the output shows a bug that a fault with MayEnd does not explain.
-func refutesStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop) bool {
+func refutesStop(f *histories.Fault, effect histories.FaultEffect, s *checkers.Stop) bool {
 	if failsCalls(f, effect) {
 		return s.Cause().Is(crashes.OtherCrash, crashes.WrongState, crashes.FailedAssertion, crashes.ProgramError)
 	}
@@ -48,7 +48,7 @@ func refutesStop(f *histories.Fault, effect histories.FaultEffect, s *check.Stop
 }
 
 // stoppingSteps returns the steps under which the process of a finding may stop at some time.
-func (x *Excuser) stoppingSteps(f *check.Finding) []windows.Step {
+func (x *Excuser) stoppingSteps(f *checkers.Finding) []windows.Step {
 	return lists.Filter(x.steps, func(w windows.Step) bool {
 		return w.Fault.MayEnd && f.IsOn(w.Node) && w.MayReport.Overlaps(windows.Of(f))
 	})
@@ -59,7 +59,7 @@ func (x *Excuser) stoppingSteps(f *check.Finding) []windows.Step {
 // A node that ignores a failed write, and then fails the assertion that its commit index lies within its storage, also
 // stops during the fault and mentions its storage. That is the bug for which the fault exists, so the output must
 // report the failure itself, and claim nothing about the state of the node.
-func (x *Excuser) injectedError(f *check.Finding) string {
+func (x *Excuser) injectedError(f *checkers.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
 		isWithin := !f.Stop.Untimed && w.MayStop.Overlaps(windows.Of(f))
 		effect := windows.EffectOnStops(x.Run, w.Fault)
@@ -87,7 +87,7 @@ func (x *Excuser) stallsDisk(f *histories.Fault) bool {
 // A race that needs a slow fsync also crashes a node during the stall, and a watchdog that fires on a working disk
 // takes a healthy node down. So the output must be that of a watchdog, and the disk of that node must be stalled at the
 // time.
-func (x *Excuser) watchdog(f *check.Finding) string {
+func (x *Excuser) watchdog(f *checkers.Finding) string {
 	for _, w := range x.steps {
 		isWithin := f.IsOn(w.Node) && !f.Stop.Untimed && w.Overlaps(windows.Of(f))
 		if isWithin && x.stallsDisk(w.Fault) && f.Stop.Cause().Is(crashes.Stall) {
@@ -100,7 +100,7 @@ func (x *Excuser) watchdog(f *check.Finding) string {
 // unclearStall covers the exit of a watchdog if the disk was only slow, or had just been healed.
 //
 // A watchdog that fires without any fault of the disk is not covered.
-func (x *Excuser) unclearStall(f *check.Finding) string {
+func (x *Excuser) unclearStall(f *checkers.Finding) string {
 	for _, w := range x.steps {
 		isSlowed := x.Run.Faults.Of(w.Fault.Name).SlowsStorage && f.IsOn(w.Node) && w.Delayed().Overlaps(windows.Of(f))
 		if isSlowed && f.Stop.Cause().Kind == crashes.Stall {
@@ -113,7 +113,7 @@ func (x *Excuser) unclearStall(f *check.Finding) string {
 // unclearStop covers a stop during a fault whose output fits both a deliberate stop and a bug.
 //
 // A nil dereference right after the logged error is no such case, because no program stops in that way on purpose.
-func (x *Excuser) unclearStop(f *check.Finding) string {
+func (x *Excuser) unclearStop(f *checkers.Finding) string {
 	for _, w := range x.stoppingSteps(f) {
 		effect := windows.EffectOnStops(x.Run, w.Fault)
 		switch {
@@ -139,7 +139,7 @@ func (x *Excuser) unclearStop(f *check.Finding) string {
 // removal covers a node that ends in order because it was removed from the cluster.
 //
 // A node that panics when it applies its own removal exits at the same moment, but not with the status 0.
-func (x *Excuser) removal(f *check.Finding) string {
+func (x *Excuser) removal(f *checkers.Finding) string {
 	if exit := f.Stop.Exit; exit == nil || exit.Code != 0 || exit.Signal != "" {
 		return ""
 	}
@@ -159,7 +159,7 @@ func (x *Excuser) removal(f *check.Finding) string {
 //
 // A member that exits with the same error after it has answered is not covered, nor is any other error of a joining
 // node.
-func (x *Excuser) joinError(f *check.Finding) string {
+func (x *Excuser) joinError(f *checkers.Finding) string {
 	isAllowed := x.Run.JoinErrors != nil && slices.ContainsFunc(f.Stop.Output, x.Run.JoinErrors.MatchString)
 	if step := x.joiningStep(f); step != nil && isAllowed {
 		return "while it joined the cluster after " + windows.StepName(step)
@@ -168,7 +168,7 @@ func (x *Excuser) joinError(f *check.Finding) string {
 }
 
 // joiningStep returns the step after which the node of a finding was joining the cluster, or nil.
-func (x *Excuser) joiningStep(f *check.Finding) *histories.Fault {
+func (x *Excuser) joiningStep(f *checkers.Finding) *histories.Fault {
 	for _, w := range x.joins {
 		if f.IsOn(w.Node) && w.Overlaps(windows.Of(f)) {
 			return w.Fault
@@ -180,7 +180,7 @@ func (x *Excuser) joiningStep(f *check.Finding) *histories.Fault {
 // ignoredLine covers a line of a log that the user allows.
 //
 // A pattern that is too wide can match a real panic, but the exit of that process is a finding of its own.
-func (*Excuser) ignoredLine(f *check.Finding) string {
+func (*Excuser) ignoredLine(f *checkers.Finding) string {
 	if f.Stop != nil && f.Stop.Ignored {
 		return "--log-ignore allows the line"
 	}
@@ -192,7 +192,7 @@ func (*Excuser) ignoredLine(f *check.Finding) string {
 //
 // A thread that fails an assertion about its election timeout has the word "timeout" too, and a thread that reads a
 // torn file gets an early end of its input. So the message must name an error that only a connection has.
-func (x *Excuser) lostConnection(f *check.Finding) string {
+func (x *Excuser) lostConnection(f *checkers.Finding) string {
 	if _, isCertain := endedWithConnection(f.Stop); isCertain && x.breaksConnections(f.To) {
 		return "a thread ended with its connection"
 	}
@@ -202,20 +202,20 @@ func (x *Excuser) lostConnection(f *check.Finding) string {
 // possibleDisconnection covers the rest of the threads whose crash has the words of a lost connection.
 //
 // It does not cover a failed assertion or an error such as a nil dereference, whatever words they have.
-func (*Excuser) possibleDisconnection(f *check.Finding) string {
+func (*Excuser) possibleDisconnection(f *checkers.Finding) string {
 	if mayBe, _ := endedWithConnection(f.Stop); mayBe {
 		return "a thread may have ended only because its connection broke"
 	}
 	return ""
 }
 
-func endedWithConnection(s *check.Stop) (mayBe, isCertain bool) {
+func endedWithConnection(s *checkers.Stop) (mayBe, isCertain bool) {
 	if s.Line == nil || s.Line.Number == 0 {
 		return false, false
 	}
 	first := slices.Index(s.Output, s.Line.Text)
 	if first < 0 {
-		return crashes.LostConnection(check.Lines(s.Line))
+		return crashes.LostConnection(checkers.Lines(s.Line))
 	}
 	return crashes.LostConnection(s.Output[first:])
 }
@@ -231,7 +231,7 @@ func (x *Excuser) breaksConnections(by time.Duration) bool {
 //
 // A bug in the code that creates an empty log can crash with the same words, such as "index out of range", and on every
 // node alike. So this is only a guess.
-func (x *Excuser) wrongSetup(f *check.Finding) string {
+func (x *Excuser) wrongSetup(f *checkers.Finding) string {
 	line := f.Stop.Line
 	switch {
 	case line == nil:
@@ -240,7 +240,7 @@ func (x *Excuser) wrongSetup(f *check.Finding) string {
 		return "every node exited in the same way before the cluster served"
 	case line.Ended == "" || line.Number == 0:
 		return ""
-	case crashes.BlamesSetup(crashes.Report(line.Kind), check.Lines(line)):
+	case crashes.BlamesSetup(crashes.Report(line.Kind), checkers.Lines(line)):
 		return "an error about the process's arguments or environment"
 	case crashes.IsRefusal(line.Text):
 		return "the process refused to start"
@@ -251,7 +251,7 @@ func (x *Excuser) wrongSetup(f *check.Finding) string {
 // notReady covers an exit before the first operation, which the harness reports as a failure of the setup.
 //
 // A node that fails an assertion at its start exits then too, but the line in its log is a finding of its own.
-func (*Excuser) notReady(f *check.Finding) string {
+func (*Excuser) notReady(f *checkers.Finding) string {
 	if f.Stop.InSetup {
 		return "the cluster was not ready yet"
 	}
@@ -261,7 +261,7 @@ func (*Excuser) notReady(f *check.Finding) string {
 // machine covers an exit for lack of memory or disk space, and SIGKILL, which the kernel sends if it lacks memory.
 //
 // A node that leaks memory or never compacts its log ends in the same way, so this is only a guess.
-func (*Excuser) machine(f *check.Finding) string {
+func (*Excuser) machine(f *checkers.Finding) string {
 	exit := f.Stop.Exit
 	if exit == nil {
 		return ""

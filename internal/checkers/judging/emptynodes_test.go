@@ -6,33 +6,33 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestThePromiseToTakeBackAnEmptyNodeEndsOnlySomeExcuses(t *testing.T) {
-	lost := &check.LinearizabilityEvidence{Violations: []check.Violation{{At: time.Minute}}}
-	silent := &check.LivenessEvidence{Silent: []string{"n3"}, Bound: time.Minute}
+	lost := &checkers.LinearizabilityEvidence{Violations: []checkers.Violation{{At: time.Minute}}}
+	silent := &checkers.LivenessEvidence{Silent: []string{"n3"}, Bound: time.Minute}
 	crash := histories.Fault{ID: 2, Name: "kill", Nodes: []string{"n1"}}
 	isolation := histories.Fault{ID: 2, Name: "partition", Cut: []string{"n3>n1", "n3>n2"}}
 	for name, c := range map[string]struct {
-		evidence   check.Evidence
+		evidence   checkers.Evidence
 		unpromised bool
 		leader     string
 		beside     histories.Fault
 		write      histories.Type
-		want       check.Verdict
+		want       checkers.Verdict
 	}{
-		"it stays silent":                {silent, false, "n3", crash, histories.Fail, check.Invalid},
-		"the same without the promise":   {silent, true, "n1", histories.Fault{}, histories.OK, check.Unknown},
-		"a loss under the same leader":   {lost, false, "n1", histories.Fault{}, histories.OK, check.Invalid},
-		"a loss without the promise":     {lost, true, "n1", histories.Fault{}, histories.OK, check.Unknown},
-		"a loss without a later write":   {lost, false, "n1", histories.Fault{}, histories.Fail, check.Unknown},
-		"a loss after it was the leader": {lost, false, "n3", histories.Fault{}, histories.OK, check.Unknown},
-		"a loss beside a crash":          {lost, false, "n1", crash, histories.OK, check.Unknown},
-		"a loss while it could not vote": {lost, false, "n3", isolation, histories.OK, check.Invalid},
+		"it stays silent":                {silent, false, "n3", crash, histories.Fail, checkers.Invalid},
+		"the same without the promise":   {silent, true, "n1", histories.Fault{}, histories.OK, checkers.Unknown},
+		"a loss under the same leader":   {lost, false, "n1", histories.Fault{}, histories.OK, checkers.Invalid},
+		"a loss without the promise":     {lost, true, "n1", histories.Fault{}, histories.OK, checkers.Unknown},
+		"a loss without a later write":   {lost, false, "n1", histories.Fault{}, histories.Fail, checkers.Unknown},
+		"a loss after it was the leader": {lost, false, "n3", histories.Fault{}, histories.OK, checkers.Unknown},
+		"a loss beside a crash":          {lost, false, "n1", crash, histories.OK, checkers.Unknown},
+		"a loss while it could not vote": {lost, false, "n3", isolation, histories.OK, checkers.Invalid},
 	} {
 		wipe := histories.Fault{ID: 1, Name: "amnesia", Nodes: []string{"n3"}, Leader: c.leader, Beyond: "it forgets"}
 		if !c.unpromised {
@@ -48,11 +48,11 @@ func TestThePromiseToTakeBackAnEmptyNodeEndsOnlySomeExcuses(t *testing.T) {
 		write.Type = c.write
 		l.At(13, write)
 		slices.SortStableFunc(l.Events, func(a, b histories.Event) int { return cmp.Compare(a.Time, b.Time) })
-		run := &check.Run{
+		run := &checkers.Run{
 			Nodes: []string{"n1", "n2", "n3"}, History: l.Events,
-			Breaches: []check.BrokenAssumption{{Node: "n3", At: 10 * time.Second, Faults: "amnesia"}},
+			Breaches: []checkers.BrokenAssumption{{Node: "n3", At: 10 * time.Second, Faults: "amnesia"}},
 		}
-		results := JudgeAll(t.Context(), run, []check.Checker{checktest.Found{Verdict: check.Invalid, Evidence: c.evidence}})
+		results := JudgeAll(t.Context(), run, []checkers.Checker{checktest.Found{Verdict: checkers.Invalid, Evidence: c.evidence}})
 		if got := Overall(results); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}

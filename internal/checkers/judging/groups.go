@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 )
 
@@ -16,13 +16,13 @@ import (
 // The check gets the run as if the system had only that group, on the group's own members. If no group has such an
 // event, it gets the whole run and the group "".
 func EachGroup(
-	run *check.Run, needs func(histories.Event) bool,
-	checkGroup func(run *check.Run, split *histories.Split, group string) check.Result,
-) check.Result {
+	run *checkers.Run, needs func(histories.Event) bool,
+	checkGroup func(run *checkers.Run, split *histories.Split, group string) checkers.Result,
+) checkers.Result {
 	split := histories.SplitGroups(run.History)
-	var worst check.Result
-	var findings []check.Finding // The findings of all groups are kept, so that a known one hides no other.
-	counts := make(map[int]int)  // The groups are counted by the severity of their results.
+	var worst checkers.Result
+	var findings []checkers.Finding // The findings of all groups are kept, so that a known one hides no other.
+	counts := make(map[int]int)     // The groups are counted by the severity of their results.
 	checked := 0
 	for _, group := range split.Names() {
 		own := *run
@@ -36,7 +36,7 @@ func EachGroup(
 		result = excuses.ApplyExcuses(&own, result)
 		for _, f := range result.Findings() {
 			f.Group = group
-			f.Text = check.InGroup(group) + f.Text
+			f.Text = checkers.InGroup(group) + f.Text
 			findings = append(findings, f)
 		}
 		counts[severity(result)]++
@@ -48,21 +48,21 @@ func EachGroup(
 	switch others := counts[severity(worst)] - 1; {
 	case checked == 0:
 		return checkGroup(run, split, "")
-	case worst.Verdict != check.Valid:
-		worst.Summary = check.InGroup(worst.Group) + worst.Summary + check.AndMore(others, "group")
+	case worst.Verdict != checkers.Valid:
+		worst.Summary = checkers.InGroup(worst.Group) + worst.Summary + checkers.AndMore(others, "group")
 	case worst.Skipped():
 		worst.Group = ""
 	default:
-		worst.Summary = fmt.Sprintf("holds in %s; %s%s", words.Plural(others+1, "group"), check.InGroup(worst.Group),
+		worst.Summary = fmt.Sprintf("holds in %s; %s%s", words.Plural(others+1, "group"), checkers.InGroup(worst.Group),
 			worst.Summary)
 	}
 	return worst.WithFindings(findings...)
 }
 
 // severity orders the results of groups. A violation that a fault excuses must not hide one that none does.
-func severity(r check.Result) int {
+func severity(r checkers.Result) int {
 	return slices.Index([]bool{
-		r.Skipped(), r.Verdict == check.Valid, r.Verdict == check.Unknown, r.EffectiveVerdict() == check.Unknown, true,
+		r.Skipped(), r.Verdict == checkers.Valid, r.Verdict == checkers.Unknown, r.EffectiveVerdict() == checkers.Unknown, true,
 	}, true)
 }
 
@@ -77,7 +77,7 @@ func Among(nodes, list []string) []string {
 // AllowedValues returns a function that says how many leaders or votes a term may have in the lines of logs, and how
 // many entries an index. A line that does not name its group, or the group's incarnation, may be of any of them.
 // So more than one is allowed only if the history has recorded several groups, or the system has declared them.
-func AllowedValues(run *check.Run, declared int) func(group string) int {
+func AllowedValues(run *checkers.Run, declared int) func(group string) int {
 	counts := make(map[string]int)
 	for _, group := range histories.SplitGroups(run.History).Names() {
 		counts[""]++
@@ -88,9 +88,9 @@ func AllowedValues(run *check.Run, declared int) func(group string) int {
 }
 
 // nameGroup completes a violation of the clients' operations with their group and its leaders, if they are of one.
-func nameGroup(run *check.Run, r *check.Result) {
+func nameGroup(run *checkers.Run, r *checkers.Result) {
 	var split *histories.Split
-	violations := check.ViolationsOf(r)
+	violations := checkers.ViolationsOf(r)
 	for i := range violations {
 		v := &violations[i]
 		if len(v.Core) == 0 || v.Core[0].Group == "" ||
@@ -104,7 +104,7 @@ func nameGroup(run *check.Run, r *check.Result) {
 			r.Group = cmp.Or(r.Group, v.Core[0].Group)
 		}
 		if own := split.Events(v.Core[0].Group); v.Situation != nil {
-			v.Situation.Leaders = check.SituationOf(&check.Run{History: own}, v.Situation.From, v.Situation.To).Leaders
+			v.Situation.Leaders = checkers.SituationOf(&checkers.Run{History: own}, v.Situation.From, v.Situation.To).Leaders
 		}
 	}
 }

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 )
 
 func TestAViolationThatAFaultExcusesDoesNotHideThatOfAnotherGroup(t *testing.T) {
-	order := []check.Result{{Verdict: check.Valid, Skip: true}, {Verdict: check.Valid}, {Verdict: check.Unknown},
-		{Verdict: check.Invalid, Beyond: "amnesia"}, {Verdict: check.Invalid}}
+	order := []checkers.Result{{Verdict: checkers.Valid, Skip: true}, {Verdict: checkers.Valid}, {Verdict: checkers.Unknown},
+		{Verdict: checkers.Invalid, Beyond: "amnesia"}, {Verdict: checkers.Invalid}}
 	var got []int
 	for _, r := range order {
 		got = append(got, severity(r))

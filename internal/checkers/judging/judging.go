@@ -12,16 +12,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 )
 
 // JudgeAll runs the checkers one after the other, so that each has the whole machine, and returns their results in that
 // order. The result of a checker that panics is unknown, with the stack and a Defect. [excuses.ApplyExcuses] has judged
 // the findings of each result, which are complete, and [Overall] combines the verdicts.
-func JudgeAll(ctx context.Context, run *check.Run, all []check.Checker) []check.Result {
-	results := make([]check.Result, 0, len(all))
+func JudgeAll(ctx context.Context, run *checkers.Run, all []checkers.Checker) []checkers.Result {
+	results := make([]checkers.Result, 0, len(all))
 	for _, checker := range all {
 		start := time.Now()
 		result := guarded(ctx, checker, run)
@@ -29,27 +29,27 @@ func JudgeAll(ctx context.Context, run *check.Run, all []check.Checker) []check.
 		nameGroup(run, &result)
 		result.Checker, result.Took = checker.Name(), time.Since(start)
 		result.Skip = result.Skipped()
-		if ctx.Err() != nil && result.Verdict == check.Unknown {
+		if ctx.Err() != nil && result.Verdict == checkers.Unknown {
 			result.Unfinished = true
 		}
 		if timed, ok := checker.(interface{ Timed() bool }); ok {
 			result.Timed = timed.Timed()
 		}
-		result = check.WithCompleteFindings(excuses.ApplyExcuses(run, result), run)
+		result = checkers.WithCompleteFindings(excuses.ApplyExcuses(run, result), run)
 		result.Timed = result.Timed && !slices.ContainsFunc(result.Findings(), countsDespiteLoad)
 		results = append(results, result)
 	}
 	return results
 }
 
-func countsDespiteLoad(f check.Finding) bool {
-	return f.Excuse == nil && f.Class != check.ClassLiveness
+func countsDespiteLoad(f checkers.Finding) bool {
+	return f.Excuse == nil && f.Class != checkers.ClassLiveness
 }
 
 // restoreStrings replaces the interned IDs in the texts of a result with their strings. See [histories.Word].
-func restoreStrings(result *check.Result) {
+func restoreStrings(result *checkers.Result) {
 	result.Summary = histories.Spell(result.Summary)
-	violations := check.ViolationsOf(result)
+	violations := checkers.ViolationsOf(result)
 	for i := range violations {
 		v := &violations[i]
 		v.Explanation = histories.Spell(v.Explanation)
@@ -60,13 +60,13 @@ func restoreStrings(result *check.Result) {
 }
 
 // Overall returns the worst verdict of the results, or unknown if there are none.
-func Overall(results []check.Result) check.Verdict {
+func Overall(results []checkers.Result) checkers.Verdict {
 	if len(results) == 0 {
-		return check.Unknown
+		return checkers.Unknown
 	}
-	overall := check.Valid
+	overall := checkers.Valid
 	for _, result := range results {
-		overall = check.Worse(overall, result.EffectiveVerdict())
+		overall = checkers.Worse(overall, result.EffectiveVerdict())
 	}
 	return overall
 }
@@ -74,11 +74,11 @@ func Overall(results []check.Result) check.Verdict {
 // maxStackLines is the number of reported lines of a panic's stack.
 const maxStackLines = 8
 
-func guarded(ctx context.Context, checker check.Checker, run *check.Run) (result check.Result) {
+func guarded(ctx context.Context, checker checkers.Checker, run *checkers.Run) (result checkers.Result) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			result = check.Result{
-				Verdict: check.Unknown,
+			result = checkers.Result{
+				Verdict: checkers.Unknown,
 				Summary: fmt.Sprintf("the checker panicked, which is no evidence about the system: %v\n%s", cause,
 					PanicStack()),
 				Defect: fmt.Sprintf("it panicked: %v", cause),

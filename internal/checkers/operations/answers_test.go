@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
 )
@@ -15,20 +15,20 @@ func TestANodeThatAnswersIsNotCalledSilent(t *testing.T) {
 	for name, c := range map[string]struct {
 		text             string
 		cut              bool
-		liveness, errors check.Verdict
+		liveness, errors checkers.Verdict
 		says             string
 	}{
-		"no answer":   {"context deadline exceeded", false, check.Invalid, check.Valid, "n1 served no operation within 10s"},
-		"an error":    {"500 Internal Server Error: 7", false, check.Invalid, check.Valid, "only with errors for 10s after the start of the final reads (the last error that n1 returned: \"500"},
-		"its timeout": {"504 Gateway Timeout", false, check.Invalid, check.Valid, "n1 answered only with errors"},
-		"too long":    {"the answer was cut off", true, check.Unknown, check.Unknown, "the answers of n1 to the final reads were too long"},
+		"no answer":   {"context deadline exceeded", false, checkers.Invalid, checkers.Valid, "n1 served no operation within 10s"},
+		"an error":    {"500 Internal Server Error: 7", false, checkers.Invalid, checkers.Valid, "only with errors for 10s after the start of the final reads (the last error that n1 returned: \"500"},
+		"its timeout": {"504 Gateway Timeout", false, checkers.Invalid, checkers.Valid, "n1 answered only with errors"},
+		"too long":    {"the answer was cut off", true, checkers.Unknown, checkers.Unknown, "the answers of n1 to the final reads were too long"},
 	} {
 		var l checktest.Timeline
 		for at := 1.0; at < 13; at++ {
 			l.Asks("n1", at, at+1, histories.Info, true)
 			l.Events[len(l.Events)-1].Error, l.Events[len(l.Events)-1].Cut = c.text, c.cut
 		}
-		run := &check.Run{Nodes: []string{"n1"}, History: l.Events}
+		run := &checkers.Run{Nodes: []string{"n1"}, History: l.Events}
 		if got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run); got.Verdict != c.liveness || !strings.Contains(got.Summary, c.says) {
 			t.Errorf("%s: %s: %s", name, got.Verdict, got.Summary)
 		}
@@ -48,7 +48,7 @@ func TestAnErrorCountsForTheNodeThatReturnedIt(t *testing.T) {
 			end.Error = map[string]string{"n1": "500 Internal Server Error", "n2": "context deadline exceeded"}[first]
 		}
 	}
-	run := &check.Run{Nodes: []string{"n1", "n2"}, History: l.Events}
+	run := &checkers.Run{Nodes: []string{"n1", "n2"}, History: l.Events}
 	got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
 	if !strings.Contains(got, "n1 served no operation") || !strings.Contains(got, "n2 answered only with errors") {
 		t.Error(got)
@@ -66,7 +66,7 @@ func TestALaterRedirectReplacesTheLastErrorOfANode(t *testing.T) {
 			end.Earlier = &[]histories.Attempt{{Node: "n1", Kind: histories.AttemptNotLeader, Error: "307 Temporary Redirect"}}
 		}
 	}
-	run := &check.Run{Nodes: []string{"n1"}, History: l.Events}
+	run := &checkers.Run{Nodes: []string{"n1"}, History: l.Events}
 	got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
 	if !strings.Contains(got, `the last error that n1 returned: "307`) {
 		t.Error(got)

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
@@ -32,8 +32,8 @@ func (*Errors) Name() string { return "errors" }
 const maxErrorKinds = 50
 
 // Check groups the errors.
-func (c *Errors) Check(_ context.Context, run *check.Run) check.Result {
-	kinds := make(map[string]*check.ErrorKind)
+func (c *Errors) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	kinds := make(map[string]*checkers.ErrorKind)
 	total, unexpected := 0, 0
 	steps := windows.Steps(run, histories.FaultIntervals(run.History), nil)
 	// The key is the index of the event, because an indeterminate operation has no time of its return.
@@ -61,37 +61,37 @@ func (c *Errors) Check(_ context.Context, run *check.Run) check.Result {
 		class := fmt.Sprint(bad, " ", classOf(op.Error))
 		kind := kinds[class]
 		if kind == nil {
-			kind = &check.ErrorKind{Text: op.Error, Unexpected: bad, First: op.Call, Outcomes: make(map[string]int), Example: op}
+			kind = &checkers.ErrorKind{Text: op.Error, Unexpected: bad, First: op.Call, Outcomes: make(map[string]int), Example: op}
 			kinds[class] = kind
 		}
 		kind.Count++
 		kind.First, kind.Last = min(kind.First, op.Call), max(kind.Last, op.Call)
 		kind.Outcomes[op.Type.String()]++
 	}
-	e := new(check.ErrorsEvidence)
+	e := new(checkers.ErrorsEvidence)
 	for _, class := range slices.Sorted(maps.Keys(kinds)) {
 		e.Kinds = append(e.Kinds, *kinds[class])
 	}
-	slices.SortStableFunc(e.Kinds, func(a, b check.ErrorKind) int {
+	slices.SortStableFunc(e.Kinds, func(a, b checkers.ErrorKind) int {
 		return cmp.Or(lists.TrueFirst(a.Unexpected, b.Unexpected), cmp.Compare(b.Count, a.Count))
 	})
-	result := check.Result{
-		Verdict: check.Valid, Evidence: e, Summary: fmt.Sprintf("%s of %s, none unexpected", words.Plural(total, "error"),
+	result := checkers.Result{
+		Verdict: checkers.Valid, Evidence: e, Summary: fmt.Sprintf("%s of %s, none unexpected", words.Plural(total, "error"),
 			words.Plural(len(kinds), "kind")),
 	}
 	switch cut := slices.IndexFunc(run.History, func(e histories.Event) bool { return e.Cut }); {
 	case cut >= 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("answers were too long to be checked; the first at %s from %s: %s",
-			check.Clock(run.History[cut].Time), run.History[cut].Node, run.History[cut].Error)
+			checkers.Clock(run.History[cut].Time), run.History[cut].Node, run.History[cut].Error)
 	case unexpected > 0:
 		first := e.Kinds[0]
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("%s, neither documented nor due to a lost connection; the first at %s by process %d: %s",
-			words.Plural(unexpected, "unexpected error"), check.Clock(first.First), first.Example.Process, first.Text)
+			words.Plural(unexpected, "unexpected error"), checkers.Clock(first.First), first.Example.Process, first.Text)
 	case c.Documented == nil:
 		if total > 0 {
-			result.Needs = check.NeedErrors
+			result.Needs = checkers.NeedErrors
 		}
 		result.Summary = fmt.Sprintf("%s of %s; the adapter documents no expected errors", words.Plural(total, "error"),
 			words.Plural(len(kinds), "kind"))

@@ -3,13 +3,13 @@ package operations
 import (
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func TestAnErrorOfTheOperatingSystemIsExpectedOnlyAroundItsFault(t *testing.T) {
-	for at, want := range map[float64]check.Verdict{4: check.Unknown, 6: check.Valid, 10.9: check.Valid, 11.1: check.Unknown} {
+	for at, want := range map[float64]checkers.Verdict{4: checkers.Unknown, 6: checkers.Valid, 10.9: checkers.Valid, 11.1: checkers.Unknown} {
 		var l checktest.Timeline
 		invoke := histories.Event{F: "read", Node: "n2"}
 		failure := histories.Event{Type: histories.Info, F: "read", Node: "n2", Error: "input/output error"}

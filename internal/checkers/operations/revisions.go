@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Revisions checks that each revision of a key has one value, and that each value that was written once has one
@@ -23,13 +23,13 @@ const revisionPairs = "answers with a revision"
 
 // Check reads the values and revisions in the answers to operations named read, write, cas and delete. Without
 // revisions the result is skipped.
-func (*Revisions) Check(_ context.Context, run *check.Run) check.Result {
+func (*Revisions) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	result, _ := judgeRevisions(run, ofRun(run)) // A history in memory cannot fail to be read.
 	return result
 }
 
 // CheckFile is Check for a history in a file. It needs 32 bytes of memory for each operation.
-func (*Revisions) CheckFile(ctx context.Context, run *check.Run, path string) (check.Result, error) {
+func (*Revisions) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
 	return judgeRevisions(run, OfFile(ctx, path))
 }
 
@@ -60,11 +60,11 @@ type clash struct {
 	first, other statement
 }
 
-func judgeRevisions(run *check.Run, all source) (check.Result, error) {
+func judgeRevisions(run *checkers.Run, all source) (checkers.Result, error) {
 	// Each key has its own list, because many short lists are sorted faster than a long one.
 	var lists [][]statement
 	keys := make(map[string]int)
-	found := check.NewFindings(run, revisionPairs)
+	found := checkers.NewFindings(run, revisionPairs)
 	err := all(func(op *histories.Operation) {
 		value, writer := writes(op)
 		t := statement{value: value, invoked: op.Invoked}
@@ -89,17 +89,17 @@ func judgeRevisions(run *check.Run, all source) (check.Result, error) {
 		lists[key] = append(lists[key], t)
 	})
 	if err != nil {
-		return check.Result{}, err
+		return checkers.Result{}, err
 	}
-	if check.CountOf(found, revisionPairs) == 0 {
-		return check.Skipped(check.NeedRevisions, "no answer came with a revision", nil), nil
+	if checkers.CountOf(found, revisionPairs) == 0 {
+		return checkers.Skipped(checkers.NeedRevisions, "no answer came with a revision", nil), nil
 	}
 	var clashes []clash
 	for _, list := range lists {
 		clashes = append(append(clashes, twoValues(list)...), twoRevisions(list)...)
 	}
 	slices.SortFunc(clashes, func(a, b clash) int { return cmp.Compare(a.other.invoked, b.other.invoked) })
-	explained := clashes[:min(len(clashes), check.MaxFindings)]
+	explained := clashes[:min(len(clashes), checkers.MaxFindings)]
 	operations := make(map[int]histories.Operation)
 	for _, c := range explained {
 		operations[c.first.invoked], operations[c.other.invoked] = histories.Operation{}, histories.Operation{}
@@ -119,7 +119,7 @@ func judgeRevisions(run *check.Run, all source) (check.Result, error) {
 		c.explain(found, operations[c.first.invoked], operations[c.other.invoked])
 	}
 	for kind, n := range counts {
-		check.Recount(found, kind, n)
+		checkers.Recount(found, kind, n)
 	}
 	return found.Result(), err
 }
@@ -129,7 +129,7 @@ const (
 	oneValue    = "one value, two revisions"
 )
 
-func (c *clash) explain(found *check.Findings, first, other histories.Operation) {
+func (c *clash) explain(found *checkers.Findings, first, other histories.Operation) {
 	core := []histories.Operation{first, other}
 	key := "the object"
 	if other.Key != "" {

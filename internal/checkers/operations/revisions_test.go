@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 func TestARevisionStandsForOneValue(t *testing.T) {
@@ -27,18 +27,18 @@ func TestARevisionStandsForOneValue(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		steps   []step
-		verdict check.Verdict
+		verdict checkers.Verdict
 		says    string
 	}{
-		"right":         {[]step{write(1, 5), read(1, 5), write(2, 7), read(2, 7), {"cas", histories.Ints(2, 3), histories.Ints(2, 3), histories.OK, 9, 0}, read(3, 9)}, check.Valid, "6 answers"},
-		"two values":    {[]step{write(1, 5), read(1, 5), read(2, 5)}, check.Invalid, "revision 5"},
-		"two revisions": {[]step{write(1, 5), read(1, 6)}, check.Invalid, "revision 5 in one answer and 6 in another"},
-		"refused":       {[]step{write(1, 5), {"cas", histories.Ints(4, 2), histories.Int(1), histories.Fail, 6, 0}}, check.Invalid, "two revisions"},
-		"written again": {[]step{write(1, 5), read(1, 5), write(1, 8), read(1, 8)}, check.Valid, "4 answers"},
-		"sent again":    {[]step{{"write", histories.Int(1), histories.Int(1), histories.OK, 5, 2}, read(1, 6)}, check.Valid, "2 answers"},
-		"none":          {[]step{write(1, 0), read(1, 0)}, check.Valid, "not checked"},
+		"right":         {[]step{write(1, 5), read(1, 5), write(2, 7), read(2, 7), {"cas", histories.Ints(2, 3), histories.Ints(2, 3), histories.OK, 9, 0}, read(3, 9)}, checkers.Valid, "6 answers"},
+		"two values":    {[]step{write(1, 5), read(1, 5), read(2, 5)}, checkers.Invalid, "revision 5"},
+		"two revisions": {[]step{write(1, 5), read(1, 6)}, checkers.Invalid, "revision 5 in one answer and 6 in another"},
+		"refused":       {[]step{write(1, 5), {"cas", histories.Ints(4, 2), histories.Int(1), histories.Fail, 6, 0}}, checkers.Invalid, "two revisions"},
+		"written again": {[]step{write(1, 5), read(1, 5), write(1, 8), read(1, 8)}, checkers.Valid, "4 answers"},
+		"sent again":    {[]step{{"write", histories.Int(1), histories.Int(1), histories.OK, 5, 2}, read(1, 6)}, checkers.Valid, "2 answers"},
+		"none":          {[]step{write(1, 0), read(1, 0)}, checkers.Valid, "not checked"},
 	} {
-		run := &check.Run{Nodes: []string{"n1"}}
+		run := &checkers.Run{Nodes: []string{"n1"}}
 		for i, s := range c.steps {
 			call := histories.Event{Index: 2 * i, Time: time.Duration(i), F: s.f, Key: "x", Value: s.value}
 			done := call
@@ -48,8 +48,8 @@ func TestARevisionStandsForOneValue(t *testing.T) {
 		}
 		r := (&Revisions{}).Check(context.Background(), run)
 		kinds := ""
-		if check.Find[*check.FindingsEvidence](r) != nil {
-			for kind := range check.Find[*check.FindingsEvidence](r).Counts {
+		if checkers.Find[*checkers.FindingsEvidence](r) != nil {
+			for kind := range checkers.Find[*checkers.FindingsEvidence](r).Counts {
 				kinds += kind
 			}
 		}
@@ -60,8 +60,8 @@ func TestARevisionStandsForOneValue(t *testing.T) {
 }
 
 func TestTheSummaryCountsTheViolationsThatAreNotExplained(t *testing.T) {
-	const reads = 2 * check.MaxFindings
-	run := &check.Run{Nodes: []string{"n1"}}
+	const reads = 2 * checkers.MaxFindings
+	run := &checkers.Run{Nodes: []string{"n1"}}
 	for i := range reads {
 		run.History = append(run.History, histories.Event{Index: 2 * i, F: "read", Key: "x"}, histories.Event{
 			Index: 2*i + 1, Type: histories.OK, F: "read", Key: "x", Value: histories.Int(int64(i)), Revision: 5,
@@ -74,8 +74,8 @@ func TestTheSummaryCountsTheViolationsThatAreNotExplained(t *testing.T) {
 }
 
 func TestARepeatedWriteHasOneRevisionIfTheSystemRemovesDuplicates(t *testing.T) {
-	for removesDuplicates, want := range map[bool]check.Verdict{false: check.Valid, true: check.Invalid} {
-		run := &check.Run{Nodes: []string{"n1"}, History: []histories.Event{
+	for removesDuplicates, want := range map[bool]checkers.Verdict{false: checkers.Valid, true: checkers.Invalid} {
+		run := &checkers.Run{Nodes: []string{"n1"}, History: []histories.Event{
 			{Index: 0, F: "write", Key: "x", Value: histories.Int(1)},
 			{Index: 1, Type: histories.OK, F: "write", Key: "x", Value: histories.Int(1), Revision: 5, Attempts: 2},
 			{Index: 2, F: "read", Key: "x"},

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/sessions"
 )
@@ -20,20 +20,20 @@ func (*Sessions) Name() string { return "sessions" }
 const comparedPairs = "operations compared with an earlier one of their session"
 
 // Check compares the operations of each process. Without revisions the result is skipped.
-func (s *Sessions) Check(_ context.Context, run *check.Run) check.Result {
+func (s *Sessions) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	result, _ := s.judge(run, ofRun(run)) // A history in memory cannot fail to be read.
 	return result
 }
 
 // CheckFile is Check for a history in a file. It keeps only the last revisions of each process.
-func (s *Sessions) CheckFile(ctx context.Context, run *check.Run, path string) (check.Result, error) {
+func (s *Sessions) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
 	return s.judge(run, OfFile(ctx, path))
 }
 
 // compareSessions compares the operations of each process, and counts those with a revision. It adds each key that a
 // client may have deleted to deleted, and takes a read that finds nothing there for one without a revision. That rests
 // on the recorded delete: if a key was never deleted, a read that finds nothing counts as older than every write.
-func compareSessions(run *check.Run, all source, deleted map[string]bool) (_ sessions.Result, known int, err error) {
+func compareSessions(run *checkers.Run, all source, deleted map[string]bool) (_ sessions.Result, known int, err error) {
 	checker := sessions.New(sessions.Options{OneOrder: true})
 	several := judging.AllowedValues(run, 0)("") > 1
 	err = all(func(op *histories.Operation) {
@@ -58,7 +58,7 @@ func compareSessions(run *check.Run, all source, deleted map[string]bool) (_ ses
 	return checker.Result(), known, err
 }
 
-func (s *Sessions) judge(run *check.Run, all source) (check.Result, error) {
+func (s *Sessions) judge(run *checkers.Run, all source) (checkers.Result, error) {
 	deleted := make(map[string]bool)
 	checked, known, err := compareSessions(run, all, deleted)
 	// A read may come before the delete that it saw.
@@ -66,16 +66,16 @@ func (s *Sessions) judge(run *check.Run, all source) (check.Result, error) {
 		checked, known, err = compareSessions(run, all, deleted)
 	}
 	if err != nil {
-		return check.Result{}, err
+		return checkers.Result{}, err
 	}
 	if known == 0 {
-		return check.Skipped(check.NeedRevisions, "no answer came with a revision", nil), nil
+		return checkers.Skipped(checkers.NeedRevisions, "no answer came with a revision", nil), nil
 	}
 	operations, err := concerned(all, checked.Violations)
 	if err != nil {
-		return check.Result{}, err
+		return checkers.Result{}, err
 	}
-	found := check.NewFindings(run, comparedPairs)
+	found := checkers.NewFindings(run, comparedPairs)
 	for _, g := range sessions.Guarantees {
 		found.Count(comparedPairs, checked.Compared[g])
 	}
@@ -84,12 +84,12 @@ func (s *Sessions) judge(run *check.Run, all source) (check.Result, error) {
 			"%s is violated: %s", v.Guarantee, v.Text)
 	}
 	for g, n := range checked.Counts {
-		check.Recount(found, string(g), n)
+		checkers.Recount(found, string(g), n)
 	}
 	result := found.Result()
-	if result.Verdict == check.Valid {
+	if result.Verdict == checkers.Valid {
 		result.Summary = fmt.Sprintf("all session guarantees hold in %d comparisons of two operations of a session",
-			check.Find[*check.FindingsEvidence](result).Counts[comparedPairs])
+			checkers.Find[*checkers.FindingsEvidence](result).Counts[comparedPairs])
 	}
 	return result, nil
 }

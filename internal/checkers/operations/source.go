@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // source calls each with all operations of a history, in order for each process. It can be called repeatedly. The
@@ -13,7 +13,7 @@ import (
 type source func(each func(op *histories.Operation)) error
 
 // ofRun reads the history of a run, and never fails.
-func ofRun(run *check.Run) source {
+func ofRun(run *checkers.Run) source {
 	operations := histories.Operations(run.History)
 	declined := make(map[int]int) // The key is the index of the completion.
 	for i := range run.History {

@@ -8,10 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // revised is a history of registers whose revisions are sometimes wrong.
@@ -65,7 +66,7 @@ func appended(random *rand.Rand) (events []histories.Event) {
 		e := open[c]
 		switch {
 		case e == nil:
-			e = &histories.Event{Process: process[c], F: Txn}
+			e = &histories.Event{Process: process[c], F: checkers.Txn}
 			e.Value = histories.Micros(histories.Micro{F: "r", Key: string(rune('a' + random.IntN(2)))},
 				histories.Micro{F: "append", Key: string(rune('a' + random.IntN(2))), Value: histories.Int(int64(len(events)))})
 			open[c] = e
@@ -91,30 +92,30 @@ func appended(random *rand.Rand) (events []histories.Event) {
 }
 
 func TestTransactionsInAFileAreJudgedLikeTheirHistory(t *testing.T) {
-	verdicts := make(map[check.Verdict]int)
+	verdicts := make(map[checkers.Verdict]int)
 	for seed := range uint64(100) {
-		run := &check.Run{History: appended(rand.New(rand.NewPCG(seed, 1)))}
+		run := &checkers.Run{History: appended(rand.New(rand.NewPCG(seed, 1)))}
 		want := new(Transactions).Check(t.Context(), run)
-		got, err := new(Transactions).CheckFile(t.Context(), &check.Run{}, written.File(t, run.History))
+		got, err := new(Transactions).CheckFile(t.Context(), &checkers.Run{}, written.File(t, run.History))
 		if diff := cmp.Diff(want, got, cmp.Comparer(histories.Value.Equal)); err != nil || diff != "" {
 			t.Fatalf("seed %d: %v: (-history +file)\n%s", seed, err, diff)
 		}
 		verdicts[got.Verdict]++
 	}
-	if verdicts[check.Valid] < 20 || verdicts[check.Invalid] < 20 {
+	if verdicts[checkers.Valid] < 20 || verdicts[checkers.Invalid] < 20 {
 		t.Errorf("%v: the mix proves little", verdicts)
 	}
 }
 
 // What a checker says of a file is what it says of the history in it.
 func TestAFileIsJudgedLikeItsHistory(t *testing.T) {
-	verdicts := make(map[check.Verdict]int)
+	verdicts := make(map[checkers.Verdict]int)
 	for seed := range uint64(100) {
-		run := &check.Run{History: revised(rand.New(rand.NewPCG(seed, 1)))}
+		run := &checkers.Run{History: revised(rand.New(rand.NewPCG(seed, 1)))}
 		path := written.File(t, run.History)
-		for _, c := range []check.Checker{&Sessions{}, &Revisions{}} {
+		for _, c := range []checkers.Checker{&Sessions{}, &Revisions{}} {
 			want := c.Check(t.Context(), run)
-			got, err := c.(fileChecker).CheckFile(t.Context(), &check.Run{}, path)
+			got, err := c.(fileChecker).CheckFile(t.Context(), &checkers.Run{}, path)
 			if diff := cmp.Diff(want, got, cmp.Comparer(histories.Value.Equal)); err != nil || diff != "" {
 				t.Fatalf("seed %d: %s: %v: (-history +file)\n%s", seed, c.Name(), err, diff)
 			}
@@ -126,11 +127,11 @@ func TestAFileIsJudgedLikeItsHistory(t *testing.T) {
 			t.Fatalf("a check that was stopped: %v", err)
 		}
 	}
-	if verdicts[check.Valid] < 20 || verdicts[check.Invalid] < 20 {
+	if verdicts[checkers.Valid] < 20 || verdicts[checkers.Invalid] < 20 {
 		t.Errorf("%v: the mix proves little", verdicts)
 	}
 }
 
 type fileChecker interface {
-	CheckFile(ctx context.Context, run *check.Run, path string) (check.Result, error)
+	CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error)
 }

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/transactions"
 )
 
@@ -25,11 +25,8 @@ type Transactions struct {
 	Model transactions.Model
 	// Keys is the order of the writes to each register.
 	Keys   transactions.KeyOrder
-	Limits check.Limits
+	Limits checkers.Limits
 }
-
-// Txn is the name of operations that are transactions.
-const Txn = "txn"
 
 // Name is "transactions".
 func (*Transactions) Name() string { return "transactions" }
@@ -37,7 +34,7 @@ func (*Transactions) Name() string { return "transactions" }
 const committed = "transactions"
 
 // Check judges all transactions together.
-func (t *Transactions) Check(ctx context.Context, run *check.Run) check.Result {
+func (t *Transactions) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	history := ofRun(run)
 	// A history in memory cannot fail to be read.
 	result, _ := t.judge(ctx, run, func(context.Context) source { return history })
@@ -46,15 +43,15 @@ func (t *Transactions) Check(ctx context.Context, run *check.Run) check.Result {
 
 // CheckFile is Check for a history in a file. It keeps what transactions returned, but only the operations of
 // violations.
-func (t *Transactions) CheckFile(ctx context.Context, run *check.Run, path string) (check.Result, error) {
+func (t *Transactions) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
 	// Without a collection, the next checker's garbage would pile up to twice the size of this one's graph.
 	defer runtime.GC()
 	return t.judge(ctx, run, func(ctx context.Context) source { return OfFile(ctx, path) })
 }
 
 func (t *Transactions) judge(
-	ctx context.Context, run *check.Run, of func(context.Context) source,
-) (check.Result, error) {
+	ctx context.Context, run *checkers.Run, of func(context.Context) source,
+) (checkers.Result, error) {
 	started, limit := time.Now(), memory.Begin(t.Limits.Memory)
 	defer limit.End()
 	loading, stop := context.WithCancel(ctx)
@@ -76,13 +73,13 @@ func (t *Transactions) judge(
 	switch {
 	case ended != "":
 		summary := ended + " before all transactions were read"
-		return check.Result{Verdict: check.Unknown, Summary: summary, Unfinished: true}, nil
+		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Unfinished: true}, nil
 	case err != nil:
-		return check.Result{}, err
+		return checkers.Result{}, err
 	case read.invalid != "":
-		return check.Result{Verdict: check.Unknown, Summary: read.invalid}, nil
+		return checkers.Result{Verdict: checkers.Unknown, Summary: read.invalid}, nil
 	case ctx.Err() != nil:
-		return check.Result{Verdict: check.Unknown, Summary: "the check was interrupted"}, nil
+		return checkers.Result{Verdict: checkers.Unknown, Summary: "the check was interrupted"}, nil
 	}
 	loaded := memory.Begin(t.Limits.Memory)
 	defer loaded.End()
@@ -92,12 +89,12 @@ func (t *Transactions) judge(
 	}})
 	operations, err := operationsOf(of(ctx), &read.txns, checked.Anomalies)
 	if err != nil {
-		return check.Result{}, err
+		return checkers.Result{}, err
 	}
 	result := t.result(run, operations, read.hasRead, checked)
 	// The reader of another tool's history has its own check of this, which knows more forms of answers.
-	if result.Verdict == check.Valid && read.mismatch != "" && len(run.Nodes) > 0 {
-		result.Verdict = check.Unknown
+	if result.Verdict == checkers.Valid && read.mismatch != "" && len(run.Nodes) > 0 {
+		result.Verdict = checkers.Unknown
 		result.Summary = read.mismatch
 	}
 	return result, nil
@@ -125,7 +122,7 @@ func transactionsOf(history source, mayContinue func() bool) (*transactionHistor
 	count := 0
 	var buffer []transactions.Micro
 	err := history(func(op *histories.Operation) {
-		if op.F != Txn || count > 0 && count%look == 0 && !mayContinue() {
+		if op.F != checkers.Txn || count > 0 && count%look == 0 && !mayContinue() {
 			return
 		}
 		count++
@@ -136,7 +133,7 @@ func transactionsOf(history source, mayContinue func() bool) (*transactionHistor
 		}
 		if read.mismatch == "" && op.Type == histories.OK && !repeatsSteps(op) {
 			read.mismatch = fmt.Sprintf("the answer to a transaction has other steps than its request, so it is unknown what "+
-				"the system did: process %d%s sent %.200s and got %.200s", op.Process, check.On(*op), op.Input, op.Output)
+				"the system did: process %d%s sent %.200s and got %.200s", op.Process, checkers.On(*op), op.Input, op.Output)
 		}
 		read.txns.Add(txn)
 		read.hasRead = read.hasRead || hasRead(txn)
@@ -170,9 +167,9 @@ func operationsOf(
 
 // result returns the result of a check. Reads reports whether a transaction read anything.
 func (t *Transactions) result(
-	run *check.Run, operations map[int]histories.Operation, reads bool, checked transactions.Result,
-) check.Result {
-	found := check.NewFindings(run, committed)
+	run *checkers.Run, operations map[int]histories.Operation, reads bool, checked transactions.Result,
+) checkers.Result {
+	found := checkers.NewFindings(run, committed)
 	found.Count(committed, checked.Txns)
 	found.Count("dependencies", checked.Edges)
 	model := cmp.Or(t.Model, transactions.StrictSerializable)
@@ -186,13 +183,13 @@ func (t *Transactions) result(
 				strings.TrimPrefix(a.Text, string(a.Kind)+": ")))
 	}
 	for kind, n := range checked.Counts {
-		if check.CountOf(found, string(kind)) > 0 {
-			check.Recount(found, string(kind), n)
+		if checkers.CountOf(found, string(kind)) > 0 {
+			checkers.Recount(found, string(kind), n)
 		}
 	}
 	result := found.Result()
 	result.Unfinished = checked.Unfinished
-	evidence := check.Find[*check.FindingsEvidence](result)
+	evidence := checkers.Find[*checkers.FindingsEvidence](result)
 	if checked.Verdict != transactions.Unknown {
 		for _, m := range transactions.Models() {
 			list := &evidence.Satisfied
@@ -204,20 +201,20 @@ func (t *Transactions) result(
 	}
 	switch checked.Verdict {
 	case transactions.Invalid:
-		result.Verdict = check.Invalid
+		result.Verdict = checkers.Invalid
 		result.Summary = fmt.Sprintf("not %s%s: %s", model, left(checked.Strongest), result.Summary)
 	case transactions.Unknown:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = "undecided whether the transactions are " + model.String() + ": " + checked.Reason
 	default:
 		if checked.Txns > 0 && !reads {
-			result.Verdict = check.Unknown
+			result.Verdict = checkers.Unknown
 			result.Summary = fmt.Sprintf("nothing was tested: none of %d transactions has a read", checked.Txns)
 			break
 		}
 		// The anomalies may violate a stronger model than the required one.
 		if checked.Txns > 0 {
-			result.Verdict = check.Valid
+			result.Verdict = checkers.Valid
 			result.Summary = fmt.Sprintf("%d transactions with %d dependencies are %s", checked.Txns, checked.Edges, model)
 			though := ", though not "
 			if !checked.Proven {
@@ -275,11 +272,11 @@ func left(strongest transactions.Model) string {
 }
 
 // orderOf returns the dependencies of a cycle. Each leads from a transaction of the violation to the next one.
-func orderOf(a transactions.Anomaly) []check.Precedence {
-	var order []check.Precedence
+func orderOf(a transactions.Anomaly) []checkers.Precedence {
+	var order []checkers.Precedence
 	for i, step := range a.Cycle {
-		order = append(order, check.Precedence{
-			From: i, To: (i + 1) % len(a.Cycle), Kind: check.PrecedenceKind(step.Kind), Key: step.Key,
+		order = append(order, checkers.Precedence{
+			From: i, To: (i + 1) % len(a.Cycle), Kind: checkers.PrecedenceKind(step.Kind), Key: step.Key,
 			Values: step.Values, Why: step.Text,
 		})
 	}

@@ -15,9 +15,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
@@ -60,10 +60,10 @@ const (
 )
 
 // Check reads the output of the SDK on each node. The SDK writes no timestamps, so violations have none.
-func (*Assertions) Check(ctx context.Context, run *check.Run) check.Result {
+func (*Assertions) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	all, unreadable, err := ReadAssertions(ctx, run.Assertions)
 	if err != nil {
-		return check.Result{Verdict: check.Unknown, Summary: fmt.Sprintf("the assertions could not be read: %v", err)}
+		return checkers.Result{Verdict: checkers.Unknown, Summary: fmt.Sprintf("the assertions could not be read: %v", err)}
 	}
 	var violated, missed []*Assertion
 	for i := range all {
@@ -74,22 +74,22 @@ func (*Assertions) Check(ctx context.Context, run *check.Run) check.Result {
 			missed = append(missed, a)
 		}
 	}
-	result := check.Result{
-		Verdict: check.Valid, Summary: fmt.Sprintf("none of %s was violated", words.Plural(len(all), "assertion")),
+	result := checkers.Result{
+		Verdict: checkers.Valid, Summary: fmt.Sprintf("none of %s was violated", words.Plural(len(all), "assertion")),
 	}
 	switch {
 	case len(all) == 0:
-		result = check.Skipped(check.NeedAssertions, "the system reported no assertion", nil)
+		result = checkers.Skipped(checkers.NeedAssertions, "the system reported no assertion", nil)
 	case len(violated) > 0:
 		findings := assertionFindings(run, violated)
-		result.Verdict = check.Invalid
-		result.Summary = findings[0].Text + check.AndMore(len(violated)-1, "assertion")
+		result.Verdict = checkers.Invalid
+		result.Summary = findings[0].Text + checkers.AndMore(len(violated)-1, "assertion")
 		result.Title = findings[0].Title
 		result = result.WithFindings(findings...)
 	case len(missed) > 0:
 		result.Summary += fmt.Sprintf("; %d not reached", len(missed))
 	}
-	if unreadable > 0 && result.Verdict == check.Valid {
+	if unreadable > 0 && result.Verdict == checkers.Valid {
 		result.Incomplete = true
 		result.Summary += ", but " + words.Plural(unreadable, "unreadable line") + " may have had a violation"
 	}
@@ -104,16 +104,16 @@ var errorDetail = lazy.Compile(`"(err|error)"\s*:`)
 
 // assertionFindings returns a finding for each assertion and node. One that reports an error has the excuses of a
 // crash, because a fault may have injected the error.
-func assertionFindings(run *check.Run, violated []*Assertion) (findings []check.Finding) {
+func assertionFindings(run *checkers.Run, violated []*Assertion) (findings []checkers.Finding) {
 	for _, a := range violated {
 		for _, failure := range a.Failures {
-			f := check.Finding{
-				Class: check.ClassSafety, Nodes: []string{failure.Node}, To: run.End(), Text: a.violation(failure.Node),
+			f := checkers.Finding{
+				Class: checkers.ClassSafety, Nodes: []string{failure.Node}, To: run.End(), Text: a.violation(failure.Node),
 				Title: "Violated assertion on " + failure.Node, Signature: strconv.Quote(a.Message),
 			}
 			if errorDetail.MatchString(failure.Details) {
-				f.Class = check.ClassCrash
-				f.Stop = &check.Stop{Output: a.outputOf(failure.Details), Untimed: true}
+				f.Class = checkers.ClassCrash
+				f.Stop = &checkers.Stop{Output: a.outputOf(failure.Details), Untimed: true}
 			}
 			findings = append(findings, f)
 		}
@@ -131,8 +131,8 @@ func (a *Assertion) violation(node string) string {
 
 // assertionTable lists the violated assertions, then those that were not reached. It returns nil if there is nothing to
 // list.
-func assertionTable(violated, missed []*Assertion, skipped int) *check.Table {
-	t := &check.Table{
+func assertionTable(violated, missed []*Assertion, skipped int) *checkers.Table {
+	t := &checkers.Table{
 		Title: "Assertions of the system", Columns: []string{"result", "assertion", "type", "source", "node", "details"},
 	}
 	for _, a := range violated {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 )
 
 // evaluated returns a line as the SDKs write it.
@@ -21,9 +21,9 @@ func evaluated(kind string, hit, mustHit, condition bool, message string) string
 const sdkVersion = `{"antithesis_sdk":{"language":{"name":"Go","version":"go1.25"},"sdk_version":"0.9.0","protocol_version":"1.1.0"}}` + "\n"
 
 // asserted is a run in which each process of n2 wrote one of the texts.
-func asserted(t testing.TB, texts ...string) *check.Run {
+func asserted(t testing.TB, texts ...string) *checkers.Run {
 	t.Helper()
-	run := &check.Run{Nodes: []string{"n2"}, Assertions: make(map[string][]string)}
+	run := &checkers.Run{Nodes: []string{"n2"}, Assertions: make(map[string][]string)}
 	for i, text := range texts {
 		path := filepath.Join(t.TempDir(), fmt.Sprint(i))
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -38,31 +38,31 @@ func TestAViolatedAssertionIsInvalid(t *testing.T) {
 	const always, sometimes, reachability = "always", "sometimes", "reachability"
 	for name, test := range map[string]struct {
 		line string
-		want check.Verdict
+		want checkers.Verdict
 	}{
-		"Always, true":                        {evaluated(always, true, true, true, "m"), check.Valid},
-		"Always, false":                       {evaluated(always, true, true, false, "m"), check.Invalid},
-		"Always, declared":                    {evaluated(always, false, true, false, "m"), check.Valid},
-		"AlwaysOrUnreachable, false":          {evaluated(always, true, false, false, "m"), check.Invalid},
-		"AlwaysOrUnreachable, declared":       {evaluated(always, false, false, false, "m"), check.Valid},
-		"Sometimes, false":                    {evaluated(sometimes, true, true, false, "m"), check.Valid},
-		"Sometimes, declared":                 {evaluated(sometimes, false, true, false, "m"), check.Valid},
-		"Reachable, reached":                  {evaluated(reachability, true, true, true, "m"), check.Valid},
-		"Unreachable, reached":                {evaluated(reachability, true, false, false, "m"), check.Invalid},
-		"Unreachable, declared":               {evaluated(reachability, false, false, false, "m"), check.Valid},
-		"a type of a later SDK":               {evaluated("never", true, true, false, "m"), check.Valid},
-		"the SDK's own, about a static build": {evaluated(always, true, true, false, builtWithoutCgo), check.Valid},
-		"no assertion":                        {`{"antithesis_setup":{"status":"complete"}}`, check.Valid},
+		"Always, true":                        {evaluated(always, true, true, true, "m"), checkers.Valid},
+		"Always, false":                       {evaluated(always, true, true, false, "m"), checkers.Invalid},
+		"Always, declared":                    {evaluated(always, false, true, false, "m"), checkers.Valid},
+		"AlwaysOrUnreachable, false":          {evaluated(always, true, false, false, "m"), checkers.Invalid},
+		"AlwaysOrUnreachable, declared":       {evaluated(always, false, false, false, "m"), checkers.Valid},
+		"Sometimes, false":                    {evaluated(sometimes, true, true, false, "m"), checkers.Valid},
+		"Sometimes, declared":                 {evaluated(sometimes, false, true, false, "m"), checkers.Valid},
+		"Reachable, reached":                  {evaluated(reachability, true, true, true, "m"), checkers.Valid},
+		"Unreachable, reached":                {evaluated(reachability, true, false, false, "m"), checkers.Invalid},
+		"Unreachable, declared":               {evaluated(reachability, false, false, false, "m"), checkers.Valid},
+		"a type of a later SDK":               {evaluated("never", true, true, false, "m"), checkers.Valid},
+		"the SDK's own, about a static build": {evaluated(always, true, true, false, builtWithoutCgo), checkers.Valid},
+		"no assertion":                        {`{"antithesis_setup":{"status":"complete"}}`, checkers.Valid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := new(Assertions).Check(context.Background(), asserted(t, sdkVersion+test.line))
 			if r.Verdict != test.want {
 				t.Fatalf("%s: %s", r.Verdict, r.Summary)
 			}
-			if r.Verdict != check.Invalid {
+			if r.Verdict != checkers.Invalid {
 				return
 			}
-			row := check.Find[*check.Table](r).Rows[0]
+			row := checkers.Find[*checkers.Table](r).Rows[0]
 			if want := []string{"violated", "m", "/src/raft.go:81", "n2", `{"term":7}`}; !slices.Equal(slices.Delete(slices.Clone(row), 2, 3), want) {
 				t.Errorf("%q, want %q and the type", row, want)
 			}
@@ -78,11 +78,11 @@ func TestAssertionsThatTheRunDidNotReachAreListed(t *testing.T) {
 	r := new(Assertions).Check(context.Background(), asserted(t,
 		declared+evaluated("sometimes", true, true, true, "leader steps down"), // by the first process only
 		declared+evaluated("sometimes", true, true, false, "log is truncated")))
-	if r.Verdict != check.Valid {
+	if r.Verdict != checkers.Valid {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
 	var missed []string
-	for _, row := range check.Find[*check.Table](r).Rows {
+	for _, row := range checkers.Find[*checkers.Table](r).Rows {
 		missed = append(missed, row[0]+": "+row[1])
 	}
 	if want := []string{"not reached: log is truncated", "not reached: snapshot is sent"}; !slices.Equal(missed, want) {
@@ -94,22 +94,22 @@ func TestTheLastLineOfAKilledProcessIsIgnored(t *testing.T) {
 	violation := evaluated("always", true, true, false, "m")
 	held := evaluated("always", true, true, true, "m")
 	r := new(Assertions).Check(context.Background(), asserted(t, held+violation[:len(violation)-9]))
-	if r.Verdict != check.Valid || r.Incomplete || r.Evidence != nil {
+	if r.Verdict != checkers.Valid || r.Incomplete || r.Evidence != nil {
 		t.Errorf("%s: %s, %+v", r.Verdict, r.Summary, r.Evidence)
 	}
 	r = new(Assertions).Check(context.Background(), asserted(t, violation[:len(violation)-9]+"\n"+held))
-	if table := check.Find[*check.Table](r); !r.Incomplete || table == nil || !strings.Contains(table.Text, "1 unreadable line") {
+	if table := checkers.Find[*checkers.Table](r); !r.Incomplete || table == nil || !strings.Contains(table.Text, "1 unreadable line") {
 		t.Errorf("an unreadable line before others: %s: %s, %+v", r.Verdict, r.Summary, table)
 	}
 }
 
 func TestAnUnreadableFileOfAssertionsIsUnknown(t *testing.T) {
-	missing := &check.Run{Assertions: map[string][]string{"n1": {filepath.Join(t.TempDir(), "missing")}}}
-	if r := new(Assertions).Check(context.Background(), missing); r.Verdict != check.Unknown {
+	missing := &checkers.Run{Assertions: map[string][]string{"n1": {filepath.Join(t.TempDir(), "missing")}}}
+	if r := new(Assertions).Check(context.Background(), missing); r.Verdict != checkers.Unknown {
 		t.Errorf("a missing file: %s: %s", r.Verdict, r.Summary)
 	}
 	long := asserted(t, strings.Repeat("x", maxAssertionLine+1))
-	if r := new(Assertions).Check(context.Background(), long); r.Verdict != check.Unknown {
+	if r := new(Assertions).Check(context.Background(), long); r.Verdict != checkers.Unknown {
 		t.Errorf("a line that is too long: %s: %s", r.Verdict, r.Summary)
 	}
 }

@@ -5,9 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // What runtimes print when a program is broken, beside a line that a correct program may print.
@@ -69,10 +70,10 @@ func TestCrashesAreToldFromWhatAProgramSurvives(t *testing.T) {
 	} {
 		for _, line := range lines {
 			broken := new(Logs).Check(context.Background(), checktest.Logged(t, line[0]))
-			if broken.Verdict != check.Invalid || check.Find[*check.LogsEvidence](broken).Found[0].Kind != kind {
-				t.Errorf("%q: %s: %+v", line[0], broken.Verdict, check.Find[*check.LogsEvidence](broken).Found)
+			if broken.Verdict != checkers.Invalid || checkers.Find[*checkers.LogsEvidence](broken).Found[0].Kind != kind {
+				t.Errorf("%q: %s: %+v", line[0], broken.Verdict, checkers.Find[*checkers.LogsEvidence](broken).Found)
 			}
-			if correct := new(Logs).Check(context.Background(), checktest.Logged(t, line[1])); correct.Verdict != check.Valid {
+			if correct := new(Logs).Check(context.Background(), checktest.Logged(t, line[1])); correct.Verdict != checkers.Valid {
 				t.Errorf("%q: %s: %s", line[1], correct.Verdict, correct.Summary)
 			}
 		}
@@ -86,7 +87,7 @@ func TestStackTracesThatAProgramSurvivesAreNoCrash(t *testing.T) {
 		"http: panic serving 10.0.0.1:80: boom\ngoroutine 34 [running]:\nnet/http.(*conn).serve.func1()",
 		"** Reason for termination ==\n** {{badmatch,{error,closed}},[{conn,recv,1}]}",
 	} {
-		if r := new(Logs).Check(context.Background(), checktest.Logged(t, trace)); r.Verdict != check.Valid {
+		if r := new(Logs).Check(context.Background(), checktest.Logged(t, trace)); r.Verdict != checkers.Valid {
 			t.Errorf("%q: %s: %s", trace, r.Verdict, r.Summary)
 		}
 	}
@@ -98,23 +99,23 @@ func TestAnAbortAtTheStartIsJudgedByItsLastWords(t *testing.T) {
 	for _, c := range []struct {
 		exit histories.Exit
 		log  string
-		want check.Verdict
+		want checkers.Verdict
 		says string
 	}{
-		{histories.Exit{Code: 3}, "=== ASSERTION FAILED ===\nraft.c:9: last >= first", check.Invalid, "(exit status 3): === ASSERTION FAILED === raft.c:9: last >= first"},
-		{histories.Exit{Code: 2}, "panic: tocommit(9) is out of range\n\ngoroutine 1 [running]:", check.Invalid, "(exit status 2): panic: tocommit(9) is out of range"},
-		{histories.Exit{Code: 1}, "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nAssertionError: a vote without a term", check.Invalid, "(exit status 1): AssertionError: a vote without a term"},
-		{histories.Exit{Signal: "SIGSEGV"}, "starting", check.Invalid, "(killed by SIGSEGV): starting"},
-		{histories.Exit{Signal: "SIGABRT"}, "", check.Invalid, "(killed by SIGABRT), without output"},
-		{histories.Exit{Code: 2}, "panic: open node.conf: no such file or directory\n\ngoroutine 1 [running]:", check.Unknown, "arguments or environment"},
-		{histories.Exit{Code: 1}, "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nFileNotFoundError: [Errno 2] No such file or directory: 'node.conf'", check.Valid, ""},
-		{histories.Exit{Signal: "SIGABRT"}, "node: main.c:9: main: Assertion `argc == 3' failed.", check.Unknown, "arguments or environment"},
-		{histories.Exit{Code: 1}, "Exception in thread \"main\" java.net.BindException: Address already in use", check.Unknown, "correct `start`"},
-		{histories.Exit{Code: 2}, "flag provided but not defined: -lisen\nUsage of node:\n  -listen string", check.Valid, ""},
-		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"the flag --name is missing"}`, check.Unknown, "arguments or environment"},
-		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"data: read-only file system"}`, check.Unknown, "refused to start"},
-		{histories.Exit{Code: 2}, `{"level":"panic","msg":"hole in the log"}`, check.Invalid, "hole in the log"},
-		{histories.Exit{Signal: "SIGKILL"}, "starting", check.Valid, ""},
+		{histories.Exit{Code: 3}, "=== ASSERTION FAILED ===\nraft.c:9: last >= first", checkers.Invalid, "(exit status 3): === ASSERTION FAILED === raft.c:9: last >= first"},
+		{histories.Exit{Code: 2}, "panic: tocommit(9) is out of range\n\ngoroutine 1 [running]:", checkers.Invalid, "(exit status 2): panic: tocommit(9) is out of range"},
+		{histories.Exit{Code: 1}, "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nAssertionError: a vote without a term", checkers.Invalid, "(exit status 1): AssertionError: a vote without a term"},
+		{histories.Exit{Signal: "SIGSEGV"}, "starting", checkers.Invalid, "(killed by SIGSEGV): starting"},
+		{histories.Exit{Signal: "SIGABRT"}, "", checkers.Invalid, "(killed by SIGABRT), without output"},
+		{histories.Exit{Code: 2}, "panic: open node.conf: no such file or directory\n\ngoroutine 1 [running]:", checkers.Unknown, "arguments or environment"},
+		{histories.Exit{Code: 1}, "Traceback (most recent call last):\n  File \"node.py\", line 3, in <module>\nFileNotFoundError: [Errno 2] No such file or directory: 'node.conf'", checkers.Valid, ""},
+		{histories.Exit{Signal: "SIGABRT"}, "node: main.c:9: main: Assertion `argc == 3' failed.", checkers.Unknown, "arguments or environment"},
+		{histories.Exit{Code: 1}, "Exception in thread \"main\" java.net.BindException: Address already in use", checkers.Unknown, "correct `start`"},
+		{histories.Exit{Code: 2}, "flag provided but not defined: -lisen\nUsage of node:\n  -listen string", checkers.Valid, ""},
+		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"the flag --name is missing"}`, checkers.Unknown, "arguments or environment"},
+		{histories.Exit{Code: 1}, `{"level":"fatal","msg":"data: read-only file system"}`, checkers.Unknown, "refused to start"},
+		{histories.Exit{Code: 2}, `{"level":"panic","msg":"hole in the log"}`, checkers.Invalid, "hole in the log"},
+		{histories.Exit{Signal: "SIGKILL"}, "starting", checkers.Valid, ""},
 	} {
 		run := checktest.Logged(t, c.log)
 		c.exit.Tail = strings.Split(c.log, "\n")
@@ -138,7 +139,7 @@ func TestTheCauseIsTheLineThatNamesIt(t *testing.T) {
 		"Traceback (most recent call last):\n  File \"node.py\", line 3\nValueError: hole":              "ValueError: hole",
 		"** Reason for termination ==\n** {badmatch,{error,eacces}}":                                    "** {badmatch,{error,eacces}}",
 	} {
-		if got, _ := CauseOf(strings.Split(log, "\n")); got != want {
+		if got, _ := crashes.Reason(strings.Split(log, "\n")); got != want {
 			t.Errorf("%q: %q, want %q", log, got, want)
 		}
 	}
@@ -146,10 +147,10 @@ func TestTheCauseIsTheLineThatNamesIt(t *testing.T) {
 
 func TestACrashIsRecognizedInColourAndWithCarriageReturns(t *testing.T) {
 	const report = "==7==ERROR: AddressSanitizer: heap-buffer-overflow"
-	if cause, crash := CauseOf([]string{"\x1b[1m\x1b[31m" + report + "\r", "bye"}); !crash || cause != report {
+	if cause, crash := crashes.Reason([]string{"\x1b[1m\x1b[31m" + report + "\r", "bye"}); !crash || cause != report {
 		t.Errorf("%q, crash: %t", cause, crash)
 	}
-	if _, crash := CauseOf([]string{"\x1b[32mINFO\x1b[0m panic: is only a word here\r"}); crash {
+	if _, crash := crashes.Reason([]string{"\x1b[32mINFO\x1b[0m panic: is only a word here\r"}); crash {
 		t.Error("a coloured line of a logger is a crash")
 	}
 }

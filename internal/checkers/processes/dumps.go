@@ -3,9 +3,9 @@ package processes
 import (
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // These patterns match the first line of a dump of Go or Java, and the lines of its stacks.
@@ -18,7 +18,7 @@ var (
 // user may forbid stacks, but the node is not to blame for these.
 type requestedDump struct{ wasRequested, hasBegun bool }
 
-func newRequestedDump(run *check.Run, node string) *requestedDump {
+func newRequestedDump(run *checkers.Run, node string) *requestedDump {
 	hasHung := func(e histories.Event) bool { return e.Fault != nil && e.Fault.Hung == node }
 	return &requestedDump{wasRequested: slices.ContainsFunc(run.History, hasHung)}
 }

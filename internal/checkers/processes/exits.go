@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 )
 
@@ -22,34 +22,34 @@ type Exits struct {
 func (*Exits) Name() string { return "exits" }
 
 // Check returns the first unexpected exit.
-func (c *Exits) Check(_ context.Context, run *check.Run) check.Result {
+func (c *Exits) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	x := excuses.New(run)
-	exits := check.ExitFindings(run, c.NoSetup)
+	exits := checkers.ExitFindings(run, c.NoSetup)
 	x.ExcuseAll(exits)
-	evidence := new(check.ExitsEvidence)
-	result := x.Decide(check.Result{Evidence: evidence}, exits)
+	evidence := new(checkers.ExitsEvidence)
+	result := x.Decide(checkers.Result{Evidence: evidence}, exits)
 	for _, exit := range exits {
 		evidence.Ends = append(evidence.Ends, processEnd(result, exit))
 	}
-	if result.Verdict == check.Valid {
+	if result.Verdict == checkers.Valid {
 		result.Summary = describeAllowedExits(exits)
 		if len(run.History) == 0 { // A simulation records nothing if a node crashes before the cluster is ready.
 			result.Summary = "the history is empty, so it shows no exit"
 		}
 		return result
 	}
-	first := processEnd(result, check.MostSevere(exits)[0])
+	first := processEnd(result, checkers.MostSevere(exits)[0])
 	// The time is that at which the exit was noticed.
-	result.Summary = fmt.Sprintf("by %s %s", check.Clock(first.Time), first.Text)
+	result.Summary = fmt.Sprintf("by %s %s", checkers.Clock(first.Time), first.Text)
 	if first.Excused != "" {
-		result.Summary = first.Excused + excuses.AdviceFor(check.MostSevere(exits)[0]) + ": " + result.Summary
+		result.Summary = first.Excused + excuses.AdviceFor(checkers.MostSevere(exits)[0]) + ": " + result.Summary
 	}
 	return result
 }
 
-func describeAllowedExits(exits []check.Finding) string {
+func describeAllowedExits(exits []checkers.Finding) string {
 	summary := "no process crashed or exited by itself"
-	familiar := len(lists.Filter(exits, func(exit check.Finding) bool { return exit.IsExcusedBy(check.RuleKnown) }))
+	familiar := len(lists.Filter(exits, func(exit checkers.Finding) bool { return exit.IsExcusedBy(checkers.RuleKnown) }))
 	if allowed := len(exits) - familiar; allowed > 0 {
 		summary += fmt.Sprintf(" (except %d under a fault that allows it)", allowed)
 	}
@@ -59,10 +59,10 @@ func describeAllowedExits(exits []check.Finding) string {
 	return summary
 }
 
-func processEnd(r check.Result, exit check.Finding) check.ProcessEnd {
+func processEnd(r checkers.Result, exit checkers.Finding) checkers.ProcessEnd {
 	end := *exit.Exit
 	end.Excused = excuses.ShownExcuse(r, exit)
-	end.Known = exit.IsExcusedBy(check.RuleKnown)
+	end.Known = exit.IsExcusedBy(checkers.RuleKnown)
 	if end.Exit != nil && len(end.Exit.Tail) > 1 {
 		end.Text += "\nIts last log lines:\n    " + strings.Join(end.Exit.Tail, "\n    ")
 	}

@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func TestANodeThatEndsBeforeTheClientsBeginSaysNothingOfTheSystem(t *testing.T) {
-	run := &check.Run{History: []histories.Event{{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Error: "exit status 1"}}}
-	if result := (&Exits{}).Check(t.Context(), run); result.Verdict != check.Unknown {
+	run := &checkers.Run{History: []histories.Event{{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Error: "exit status 1"}}}
+	if result := (&Exits{}).Check(t.Context(), run); result.Verdict != checkers.Unknown {
 		t.Errorf("%s (%s)", result.Verdict, result.Summary)
 	}
 }
@@ -20,15 +20,15 @@ func TestANodeThatEndsBeforeTheClientsBeginSaysNothingOfTheSystem(t *testing.T) 
 func TestANodeThatEndsByItselfIsBrokenUnlessTheMachineMayBeAtFault(t *testing.T) {
 	for name, c := range map[string]struct {
 		exit *histories.Exit
-		want check.Verdict
+		want checkers.Verdict
 	}{
-		"nothing ended":             {nil, check.Valid},
-		"a panic":                   {&histories.Exit{Code: 2, Tail: []string{"panic: index out of range"}}, check.Invalid},
-		"killed by a stranger":      {&histories.Exit{Signal: "SIGKILL"}, check.Unknown},
-		"a log line about a signal": {&histories.Exit{Code: 2, Tail: []string{"a helper was killed by SIGKILL", "panic: no helper"}}, check.Invalid},
-		"stopped because of a disk": {&histories.Exit{Code: 1, Tail: []string{"write wal: no space left on device"}}, check.Unknown},
+		"nothing ended":             {nil, checkers.Valid},
+		"a panic":                   {&histories.Exit{Code: 2, Tail: []string{"panic: index out of range"}}, checkers.Invalid},
+		"killed by a stranger":      {&histories.Exit{Signal: "SIGKILL"}, checkers.Unknown},
+		"a log line about a signal": {&histories.Exit{Code: 2, Tail: []string{"a helper was killed by SIGKILL", "panic: no helper"}}, checkers.Invalid},
+		"stopped because of a disk": {&histories.Exit{Code: 1, Tail: []string{"write wal: no space left on device"}}, checkers.Unknown},
 	} {
-		run := &check.Run{Nodes: []string{"n3"}, History: []histories.Event{{F: "read", Node: "n3"}}}
+		run := &checkers.Run{Nodes: []string{"n3"}, History: []histories.Event{{F: "read", Node: "n3"}}}
 		if c.exit != nil {
 			run.History = append(run.History, histories.Event{Process: histories.Observer, Type: histories.Info, F: "exit", Node: "n3", Exit: c.exit})
 		}
@@ -43,13 +43,13 @@ func TestAMemberThatIsRemovedMayEndInGoodOrder(t *testing.T) {
 	for _, c := range []struct {
 		fault string
 		exit  histories.Exit
-		want  check.Verdict
+		want  checkers.Verdict
 	}{
-		{"remove", histories.Exit{}, check.Valid}, {"remove", histories.Exit{Code: 2}, check.Invalid}, {"pause", histories.Exit{}, check.Invalid},
-		{"not registered", histories.Exit{}, check.Valid}, {"remove", histories.Exit{Signal: "SIGSEGV"}, check.Invalid},
-		{"remove", histories.Exit{Code: 2, Tail: []string{"hook finished: exit status 0", "panic: not a member"}}, check.Invalid},
+		{"remove", histories.Exit{}, checkers.Valid}, {"remove", histories.Exit{Code: 2}, checkers.Invalid}, {"pause", histories.Exit{}, checkers.Invalid},
+		{"not registered", histories.Exit{}, checkers.Valid}, {"remove", histories.Exit{Signal: "SIGSEGV"}, checkers.Invalid},
+		{"remove", histories.Exit{Code: 2, Tail: []string{"hook finished: exit status 0", "panic: not a member"}}, checkers.Invalid},
 	} {
-		run := &check.Run{Nodes: []string{"n3"}, Faults: checktest.Effects, History: []histories.Event{
+		run := &checkers.Run{Nodes: []string{"n3"}, Faults: checktest.Effects, History: []histories.Event{
 			{F: "read", Node: "n3"},
 			{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: c.fault, Phase: histories.Inject, Nodes: []string{"n3"}}},
 			{Process: histories.Observer, F: "exit", Node: "n3", Error: strings.Join(c.exit.Tail, " "), Exit: &c.exit},
@@ -69,13 +69,13 @@ func TestANodeThatJoinsMayEndOverStaleMembers(t *testing.T) {
 	for name, c := range map[string]struct {
 		words    string
 		answered bool
-		want     check.Verdict
+		want     checkers.Verdict
 	}{
-		"while it joins": {stale, false, check.Valid}, "for another reason": {"panic: index out of range", false, check.Invalid},
-		"after it has joined": {stale, true, check.Invalid}, "while all members are down": {alone, false, check.Valid},
-		"alone after it has joined": {alone, true, check.Invalid},
+		"while it joins": {stale, false, checkers.Valid}, "for another reason": {"panic: index out of range", false, checkers.Invalid},
+		"after it has joined": {stale, true, checkers.Invalid}, "while all members are down": {alone, false, checkers.Valid},
+		"alone after it has joined": {alone, true, checkers.Invalid},
 	} {
-		run := &check.Run{Nodes: []string{"n3"}, JoinErrors: joinErrors, History: []histories.Event{
+		run := &checkers.Run{Nodes: []string{"n3"}, JoinErrors: joinErrors, History: []histories.Event{
 			{F: "read", Node: "n3"},
 			{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "remove", Phase: histories.Heal, Nodes: []string{"n3"}}},
 		}}
@@ -87,17 +87,17 @@ func TestANodeThatJoinsMayEndOverStaleMembers(t *testing.T) {
 			t.Errorf("%s: %s (%s)", name, result.Verdict, result.Summary)
 		}
 		run.JoinErrors = nil
-		if result := (&Exits{}).Check(t.Context(), run); result.Verdict != check.Invalid {
+		if result := (&Exits{}).Check(t.Context(), run); result.Verdict != checkers.Invalid {
 			t.Errorf("%s, in a system that declares no such errors: %s (%s)", name, result.Verdict, result.Summary)
 		}
 	}
 	run := checktest.Logged(t, `{"level":"fatal",`+stale+`}`)
 	run.JoinErrors = joinErrors
-	if result := new(Logs).Check(t.Context(), run); result.Verdict != check.Invalid {
+	if result := new(Logs).Check(t.Context(), run); result.Verdict != checkers.Invalid {
 		t.Errorf("the log of a node that never joined: %s", result.Verdict)
 	}
 	run.History = []histories.Event{{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "remove", Phase: histories.Heal, Nodes: []string{"n1"}}}}
-	if result := new(Logs).Check(t.Context(), run); result.Verdict != check.Valid {
+	if result := new(Logs).Check(t.Context(), run); result.Verdict != checkers.Valid {
 		t.Errorf("the log of one that joined: %s (%s)", result.Verdict, result.Summary)
 	}
 }
@@ -112,15 +112,15 @@ func TestANodeMayEndWhileItsDiskFailsAndOnlyThen(t *testing.T) {
 	served := histories.Event{F: "read", Node: "n3"}
 	for name, c := range map[string]struct {
 		events []histories.Event
-		want   check.Verdict
+		want   checkers.Verdict
 	}{
-		"while it fails":               {[]histories.Event{served, fault(histories.Inject, true), exit("n3"), fault(histories.Healed, true)}, check.Valid},
-		"after it has healed":          {[]histories.Event{served, fault(histories.Inject, true), fault(histories.Healed, true), exit("n3")}, check.Invalid},
-		"another node":                 {[]histories.Event{served, fault(histories.Inject, true), exit("n2"), fault(histories.Healed, true)}, check.Invalid},
-		"a fault at which none may":    {[]histories.Event{served, fault(histories.Inject, false), exit("n3"), fault(histories.Healed, false)}, check.Invalid},
-		"once while it fails, and not": {[]histories.Event{served, fault(histories.Inject, true), exit("n3"), fault(histories.Healed, true), exit("n3")}, check.Invalid},
+		"while it fails":               {[]histories.Event{served, fault(histories.Inject, true), exit("n3"), fault(histories.Healed, true)}, checkers.Valid},
+		"after it has healed":          {[]histories.Event{served, fault(histories.Inject, true), fault(histories.Healed, true), exit("n3")}, checkers.Invalid},
+		"another node":                 {[]histories.Event{served, fault(histories.Inject, true), exit("n2"), fault(histories.Healed, true)}, checkers.Invalid},
+		"a fault at which none may":    {[]histories.Event{served, fault(histories.Inject, false), exit("n3"), fault(histories.Healed, false)}, checkers.Invalid},
+		"once while it fails, and not": {[]histories.Event{served, fault(histories.Inject, true), exit("n3"), fault(histories.Healed, true), exit("n3")}, checkers.Invalid},
 	} {
-		if result := (&Exits{}).Check(t.Context(), &check.Run{Nodes: []string{"n2", "n3"}, History: c.events}); result.Verdict != c.want {
+		if result := (&Exits{}).Check(t.Context(), &checkers.Run{Nodes: []string{"n2", "n3"}, History: c.events}); result.Verdict != c.want {
 			t.Errorf("%s: %s (%s)", name, result.Verdict, result.Summary)
 		}
 	}
@@ -128,7 +128,7 @@ func TestANodeMayEndWhileItsDiskFailsAndOnlyThen(t *testing.T) {
 
 func TestAnEmptyHistoryDoesNotShowThatNoProcessCrashed(t *testing.T) {
 	for events, want := range []string{"the history is empty", "no process crashed"} {
-		run := &check.Run{History: make([]histories.Event, events)}
+		run := &checkers.Run{History: make([]histories.Event, events)}
 		if got := new(Exits).Check(t.Context(), run).Summary; !strings.HasPrefix(got, want) {
 			t.Errorf("with %d events: %s", events, got)
 		}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
@@ -22,19 +22,19 @@ func TestNoLimitOfTheLogsHidesAViolation(t *testing.T) {
 	long := strings.Repeat("entry ", 3*crashes.MaxLineBytes)
 	for name, c := range map[string]struct {
 		log  string
-		want check.Verdict
+		want checkers.Verdict
 	}{
-		"a deliberate stop":                   {stop, check.Valid},
-		"a match at the end of a long line":   {long + "DIVERGED", check.Invalid},
-		"a match right after an excused stop": {stop + "the replicas have DIVERGED", check.Invalid},
-		"a match in the stack of that stop":   {stop + "\t/src/DIVERGED.go:7", check.Valid},
-		"an error at the end of a long line":  {"panic: " + long + "input/output error", check.Valid},
-		"an error below a long stack":         {main + frames + "Caused by: java.io.IOException: Input/output error", check.Valid},
+		"a deliberate stop":                   {stop, checkers.Valid},
+		"a match at the end of a long line":   {long + "DIVERGED", checkers.Invalid},
+		"a match right after an excused stop": {stop + "the replicas have DIVERGED", checkers.Invalid},
+		"a match in the stack of that stop":   {stop + "\t/src/DIVERGED.go:7", checkers.Valid},
+		"an error at the end of a long line":  {"panic: " + long + "input/output error", checkers.Valid},
+		"an error below a long stack":         {main + frames + "Caused by: java.io.IOException: Input/output error", checkers.Valid},
 		"a bug below a long stack": {
-			strings.Replace(main, "the node stops", "EIO", 1) + frames + "Caused by: java.lang.NullPointerException", check.Invalid,
+			strings.Replace(main, "the node stops", "EIO", 1) + frames + "Caused by: java.lang.NullPointerException", checkers.Invalid,
 		},
-		"a gap in routine lines": {"[capsize cut 7 bytes here, because this log is longer than 16 MiB]", check.Valid},
-		"a gap in the matches":   {logfile.MatchesCut, check.Unknown},
+		"a gap in routine lines": {"[capsize cut 7 bytes here, because this log is longer than 16 MiB]", checkers.Valid},
+		"a gap in the matches":   {logfile.MatchesCut, checkers.Unknown},
 	} {
 		run := checktest.ExcusedRun(t, c.log, checktest.StepOf("disk"))
 		logs := &Logs{Pattern: regexp.MustCompile("DIVERGED")}
@@ -56,14 +56,14 @@ func TestLinesThatAreNotListedMayBeOtherViolations(t *testing.T) {
 
 func TestErlangIsJudgedByTheReasonInItsReport(t *testing.T) {
 	const end = "\nKernel pid terminated (application_controller) ({application_terminated,raft,shutdown})"
-	for reason, want := range map[string]check.Verdict{
-		"{{badmatch,{error,eio}},": check.Valid, "{{badkey,index},": check.Invalid,
+	for reason, want := range map[string]checkers.Verdict{
+		"{{badmatch,{error,eio}},": checkers.Valid, "{{badkey,index},": checkers.Invalid,
 	} {
 		log := "** Generic server log terminating\n** When Server state == {state,{error,eio}}\n" +
 			"** Reason for termination ==\n** " + reason + "\n    [{log,append,2,[]}]}" + strings.Repeat("\n    more: 1", 60) + end
 		exit := checktest.ExitEvent(15, 1, crashes.Excerpt(strings.Split(log, "\n"))...)
 		run := checktest.ExcusedRun(t, log, slices.Insert(checktest.StepOf("disk"), 1, exit))
-		for _, r := range judging.JudgeAll(t.Context(), run, []check.Checker{new(Exits), new(Logs)}) {
+		for _, r := range judging.JudgeAll(t.Context(), run, []checkers.Checker{new(Exits), new(Logs)}) {
 			if r.Verdict != want {
 				t.Errorf("%s: %s is %s, want %s", reason, r.Checker, r.Verdict, want)
 			}
@@ -89,8 +89,8 @@ func TestAnExcusedViolationOfAnAssertionHidesNoLaterOne(t *testing.T) {
 	} {
 		run := checktest.ExcusedRun(t, "", checktest.StepOf("disk"))
 		run.Assertions = map[string][]string{"n1": asserted(t, c.lines).Assertions["n2"]}
-		r := judging.JudgeAll(t.Context(), run, []check.Checker{new(Assertions)})[0]
-		if (r.Verdict == check.Valid) != c.isExcused {
+		r := judging.JudgeAll(t.Context(), run, []checkers.Checker{new(Assertions)})[0]
+		if (r.Verdict == checkers.Valid) != c.isExcused {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
 		}
 	}

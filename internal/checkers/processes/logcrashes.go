@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
@@ -16,9 +16,9 @@ import (
 // A line of a log has no reliable time. So the harness reads the logs while faults may end processes, and records when
 // each crash appeared (see [histories.CrashLogged]). Without that record, only the exits show when a crash happened.
 type loggedCrashes struct {
-	run *check.Run
+	run *checkers.Run
 	// exits has the exits to which no line belongs yet.
-	exits []check.Finding
+	exits []checkers.Finding
 	// logged has the positions of the recorded crashes in the history.
 	logged []int
 	// readTo is the position of the event after whose Since all further crashes were logged, or -1.
@@ -27,7 +27,7 @@ type loggedCrashes struct {
 
 func newLoggedCrashes(x *excuses.Excuser, node string) *loggedCrashes {
 	c := &loggedCrashes{run: x.Run, readTo: -1}
-	c.exits = lists.Filter(x.Exits, func(exit check.Finding) bool { return exit.IsOn(node) })
+	c.exits = lists.Filter(x.Exits, func(exit checkers.Finding) bool { return exit.IsOn(node) })
 	for i := range x.Run.History {
 		switch e := &x.Run.History[i]; {
 		case e.Process != histories.Observer || e.Node != node:
@@ -41,20 +41,20 @@ func newLoggedCrashes(x *excuses.Excuser, node string) *loggedCrashes {
 }
 
 // finding returns the finding of a line with its time.
-func (c *loggedCrashes) finding(forbidden *forbiddenLine) check.Finding {
+func (c *loggedCrashes) finding(forbidden *forbiddenLine) checkers.Finding {
 	line := &forbidden.LogLine
 	number := forbidden.earlierCrashes
-	f := check.FindingOfLine(c.run, line, "")
+	f := checkers.FindingOfLine(c.run, line, "")
 	f.Stop.Output = forbidden.output.Lines()
 	if len(f.Stop.Output) > 2+logLinesAfter {
 		f.Stop.Output = crashes.Excerpt(f.Stop.Output)
 	}
-	if f.Class != check.ClassCrash {
+	if f.Class != checkers.ClassCrash {
 		return f
 	}
 	exit, printed := c.takeExit(line)
 	switch {
-	case printed && exit.IsExcusedBy(check.RuleKnown): // The exit has more of the stack, which the entry may need.
+	case printed && exit.IsExcusedBy(checkers.RuleKnown): // The exit has more of the stack, which the entry may need.
 		f.Stop.KnownText = exit.Stop.KnownText
 		f.Stop.RepeatsExit = true
 	// The exit also has what the process has printed before the line, where Erlang reports the reason.
@@ -77,8 +77,8 @@ func (c *loggedCrashes) finding(forbidden *forbiddenLine) check.Finding {
 
 // takeExit returns the first exit that has printed a line. It returns each exit once, because another bug may print the
 // same words.
-func (c *loggedCrashes) takeExit(line *check.LogLine) (exit check.Finding, found bool) {
-	at := slices.IndexFunc(c.exits, func(exit check.Finding) bool { return isPrintedIn(exit.Stop.Output, line) })
+func (c *loggedCrashes) takeExit(line *checkers.LogLine) (exit checkers.Finding, found bool) {
+	at := slices.IndexFunc(c.exits, func(exit checkers.Finding) bool { return isPrintedIn(exit.Stop.Output, line) })
 	if at < 0 {
 		return exit, false
 	}
@@ -89,8 +89,8 @@ func (c *loggedCrashes) takeExit(line *check.LogLine) (exit check.Finding, found
 
 // isPrintedIn reports whether the last lines of a process have a crash. They may be cut, and may begin only with the
 // panic that follows the line of a logger.
-func isPrintedIn(tail []string, line *check.LogLine) bool {
-	for _, text := range append(lists.Filter(line.After, EndsProcess), line.Text) {
+func isPrintedIn(tail []string, line *checkers.LogLine) bool {
+	for _, text := range append(lists.Filter(line.After, crashes.EndsProcess), line.Text) {
 		for _, printed := range tail {
 			start, _, isCut := strings.Cut(crashes.Plain(printed), "…")
 			isShortened := isCut && start != "" && strings.HasPrefix(text, start)

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
@@ -40,10 +40,10 @@ const (
 )
 
 // Check reads the logs. Without logs the result is skipped.
-func (l *Logs) Check(ctx context.Context, run *check.Run) check.Result {
-	e := &check.LogsEvidence{Nodes: slices.Sorted(maps.Keys(run.Logs))}
+func (l *Logs) Check(ctx context.Context, run *checkers.Run) checkers.Result {
+	e := &checkers.LogsEvidence{Nodes: slices.Sorted(maps.Keys(run.Logs))}
 	if len(e.Nodes) == 0 {
-		return check.Skipped(check.NeedLogs, "no node's log was kept", e)
+		return checkers.Skipped(checkers.NeedLogs, "no node's log was kept", e)
 	}
 	found := &logFindings{x: excuses.New(run), evidence: e, listed: make(map[int]int)}
 	for _, node := range e.Nodes {
@@ -52,8 +52,8 @@ func (l *Logs) Check(ctx context.Context, run *check.Run) check.Result {
 		}
 	}
 	result := found.result()
-	if result.Verdict == check.Valid && len(found.gaps) > 0 {
-		result.Verdict, result.Summary = check.Unknown, strings.Join(slices.Compact(found.gaps), "; ")
+	if result.Verdict == checkers.Valid && len(found.gaps) > 0 {
+		result.Verdict, result.Summary = checkers.Unknown, strings.Join(slices.Compact(found.gaps), "; ")
 	}
 	return result
 }
@@ -66,7 +66,7 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	abort := startAborts(run)[node]
 	var last *forbiddenLine // It is judged when the lines after it are known.
 	var previous string
-	var ignored *check.LogLine // Only the first one is listed, because a node may print thousands.
+	var ignored *checkers.LogLine // Only the first one is listed, because a node may print thousands.
 	crashCount := 0
 	dump := newRequestedDump(run, node)
 	finish := func() {
@@ -74,7 +74,7 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 			found.add(logged.finding(last))
 		}
 	}
-	err := check.EachLine(ctx, run.Logs[node], func(number int, text string) {
+	err := checkers.EachLine(ctx, run.Logs[node], func(number int, text string) {
 		found.evidence.Lines++
 		if text == logfile.MatchesCut {
 			found.gaps = append(found.gaps, "the log of "+node+" lacks lines that may show a violation, because there were "+
@@ -87,13 +87,13 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 			kind = ""
 		}
 		if kind != "" && l.ignores(text) {
-			ignored = cmp.Or(ignored, &check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind})
+			ignored = cmp.Or(ignored, &checkers.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind})
 			kind = ""
 		}
 		isTaken := last != nil && last.take(number, plain, kind)
 		if kind != "" && !isTaken {
 			finish()
-			line := check.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind, Ended: abort.status()}
+			line := checkers.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind, Ended: abort.status()}
 			last = newForbiddenLine(line, previous, plain)
 			last.earlierCrashes = crashCount
 		}
@@ -109,13 +109,13 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	finish()
 	kind, cause := abort.crash()
 	if last == nil && kind != "" {
-		line := check.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}
+		line := checkers.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}
 		f := logged.finding(newForbiddenLine(line, "", cause))
 		f.Stop.Ignored = l.ignores(cause)
 		found.add(f)
 	}
 	if ignored != nil {
-		f := check.FindingOfLine(run, ignored, "")
+		f := checkers.FindingOfLine(run, ignored, "")
 		f.Stop.Ignored = true
 		found.add(f)
 	}
@@ -129,7 +129,7 @@ func quoted(line string) string {
 
 // forbiddenLine is a line that must not be in a log, together with the lines that belong to it.
 type forbiddenLine struct {
-	check.LogLine
+	checkers.LogLine
 	// output has the line before it, and its whole report. The evidence quotes only the beginning.
 	output crashes.Tail
 	// end is the number of the last line in output.
@@ -138,7 +138,7 @@ type forbiddenLine struct {
 	earlierCrashes int
 }
 
-func newForbiddenLine(line check.LogLine, previous, text string) *forbiddenLine {
+func newForbiddenLine(line checkers.LogLine, previous, text string) *forbiddenLine {
 	f := &forbiddenLine{LogLine: line, end: line.Number}
 	f.output.Add(previous)
 	f.output.Add(text)
@@ -180,8 +180,8 @@ func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.Ma
 // logFindings collects the forbidden lines of all logs.
 type logFindings struct {
 	x        *excuses.Excuser
-	evidence *check.LogsEvidence
-	findings []check.Finding
+	evidence *checkers.LogsEvidence
+	findings []checkers.Finding
 	// listed counts the listed findings by their severity.
 	listed map[int]int
 	// gaps describes the parts of logs that are missing.
@@ -189,10 +189,10 @@ type logFindings struct {
 }
 
 // add lists or counts a line. Each severity has a limit of its own, so that excused lines cannot hide a violation.
-func (l *logFindings) add(f check.Finding) {
+func (l *logFindings) add(f checkers.Finding) {
 	l.x.Excuse(&f)
-	if l.listed[check.SeverityOf(f)] < maxLogLines {
-		l.listed[check.SeverityOf(f)]++
+	if l.listed[checkers.SeverityOf(f)] < maxLogLines {
+		l.listed[checkers.SeverityOf(f)]++
 		l.findings = append(l.findings, f)
 	} else if f.Excuse == nil {
 		l.evidence.More++
@@ -210,23 +210,23 @@ func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
 	return ""
 }
 
-func (l *logFindings) result() check.Result {
+func (l *logFindings) result() checkers.Result {
 	e := l.evidence
 	for i := range l.findings { // An entry of known may still excuse all listed lines, but not the others.
 		l.findings[i].MayHideOthers = e.More > 0
 	}
-	result := l.x.Decide(check.Result{Evidence: e}, l.findings)
+	result := l.x.Decide(checkers.Result{Evidence: e}, l.findings)
 	for _, f := range l.findings {
 		line := f.Line
 		line.Excused = excuses.ShownExcuse(result, f)
-		line.Undecided = line.Excused != "" && check.VerdictOf(f) == check.Unknown
-		line.Known = f.IsExcusedBy(check.RuleKnown) && !f.Stop.RepeatsExit
+		line.Undecided = line.Excused != "" && checkers.VerdictOf(f) == checkers.Unknown
+		line.Known = f.IsExcusedBy(checkers.RuleKnown) && !f.Stop.RepeatsExit
 		e.Found = append(e.Found, *line)
 	}
-	switch found := check.MostSevere(l.findings); result.Verdict {
-	case check.Invalid:
-		result.Summary = found[0].Text + check.AndMore(len(found)+e.More-1, "line")
-	case check.Unknown:
+	switch found := checkers.MostSevere(l.findings); result.Verdict {
+	case checkers.Invalid:
+		result.Summary = found[0].Text + checkers.AndMore(len(found)+e.More-1, "line")
+	case checkers.Unknown:
 		result.Summary = found[0].Excuse.Reason + excuses.AdviceFor(found[0]) + ": " + found[0].Text
 	default:
 		result.Summary = fmt.Sprintf("no panic, data race or failed assertion in %s of %s", words.Plural(e.Lines, "line"),

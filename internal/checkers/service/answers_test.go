@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func TestAQuorumWhoseAnswersAreTooLongServes(t *testing.T) {
-	for cut, want := range map[bool]check.Verdict{false: check.Invalid, true: check.Valid} {
+	for cut, want := range map[bool]checkers.Verdict{false: checkers.Invalid, true: checkers.Valid} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
 		o.Clients(0, 1, o.Nodes...)
 		o.Injects(2, 1, "pause", "", "n3")

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
@@ -13,18 +13,18 @@ import (
 func TestAQuorumIsNotSilentWhileItsClientsStart(t *testing.T) {
 	for name, c := range map[string]struct {
 		meanwhile func(o *checktest.Outage, node string) // between two failures of each node
-		want      check.Verdict
+		want      checkers.Verdict
 	}{
-		"the clients start": {func(o *checktest.Outage, node string) { o.Starts(node, 4, 12) }, check.Valid},
+		"the clients start": {func(o *checktest.Outage, node string) { o.Starts(node, 4, 12) }, checkers.Valid},
 		"they start during an operation": {func(o *checktest.Outage, node string) {
 			o.Asks(node, 4, 12, histories.Fail, false)
 			o.Events[len(o.Events)-1].Error = startup.ErrUnfinished.Error()
 			o.Starts(node, 4, 12)
-		}, check.Valid},
+		}, checkers.Valid},
 		"other clients keep asking": {func(o *checktest.Outage, node string) {
 			o.Starts(node, 4, 12)
 			o.Clients(4, 12)
-		}, check.Invalid},
+		}, checkers.Invalid},
 	} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
 		o.Clients(0, 3, o.Nodes...)

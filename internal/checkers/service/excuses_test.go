@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func TestAKillAtALimitDoesNotExcuseLaterSilence(t *testing.T) {
-	for at, want := range map[float64]check.Verdict{2: check.Invalid, 0.5: check.Unknown} {
+	for at, want := range map[float64]checkers.Verdict{2: checkers.Invalid, 0.5: checkers.Unknown} {
 		var l checktest.Timeline
 		killed := checktest.ObservedEvent(0, histories.Event{F: histories.Exited, Exit: &histories.Exit{Signal: "SIGKILL"}})
 		if at < 1 {

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -42,7 +42,7 @@ func TestANodeMustAnswerTheFinalReadsOfEachOfItsGroups(t *testing.T) {
 		o.InGroup("a", func() { o.Asks("n1", 1, 1.1, histories.OK, true); o.Asks("n2", 1.1, 1.2, histories.OK, true) })
 		o.InGroup("b", func() { o.Asks("n1", 1.2, 1.3, histories.OK, true); o.Asks("n2", 1.3, 11, histories.Info, true) })
 		o.At(12, histories.Event{Process: histories.Observer, F: histories.Probed, Key: histories.WriteHealed, Group: "b"})
-		result := (&Liveness{Bound: 10 * time.Second}).Check(t.Context(), &check.Run{Nodes: o.Nodes, History: o.Events})
+		result := (&Liveness{Bound: 10 * time.Second}).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: o.Events})
 		checktest.WantGroup(t, members, result, violated)
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
@@ -41,9 +41,9 @@ func (*Liveness) Timed() bool { return true }
 
 // Check measures the time of each node's first answer after the last heal, or without faults after the first of the
 // final reads. A node must also answer the final reads of each Raft group of which it is a member.
-func (l *Liveness) Check(_ context.Context, run *check.Run) check.Result {
+func (l *Liveness) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	whole := l.check(run)
-	if keys := keysOfFinalReads(run.History); keys > 1 && whole.Verdict == check.Valid {
+	if keys := keysOfFinalReads(run.History); keys > 1 && whole.Verdict == checkers.Valid {
 		whole.Summary += ", and the final reads covered " + words.Plural(keys, "key")
 	}
 	if !slices.ContainsFunc(run.History, func(e histories.Event) bool {
@@ -55,24 +55,24 @@ func (l *Liveness) Check(_ context.Context, run *check.Run) check.Result {
 	isFinal := func(e histories.Event) bool { return e.Process >= 0 && e.Final }
 	final := *run
 	final.History = lists.Filter(run.History, func(e histories.Event) bool { return e.Process < 0 || e.Final })
-	part := judging.EachGroup(&final, isFinal, func(run *check.Run, _ *histories.Split, _ string) check.Result {
+	part := judging.EachGroup(&final, isFinal, func(run *checkers.Run, _ *histories.Split, _ string) checkers.Result {
 		return l.check(run)
 	})
-	if part.Verdict == check.Invalid && part.Group != "" {
+	if part.Verdict == checkers.Invalid && part.Group != "" {
 		return part
 	}
 	return whole
 }
 
-func (l *Liveness) check(run *check.Run) check.Result {
+func (l *Liveness) check(run *checkers.Run) checkers.Result {
 	healed, why := windows.LastHeal(run.History)
-	evidence := &check.LivenessEvidence{HealedAt: healed, Bound: l.Bound, Answered: make(map[string]time.Duration)}
+	evidence := &checkers.LivenessEvidence{HealedAt: healed, Bound: l.Bound, Answered: make(map[string]time.Duration)}
 	if why != "" {
-		return check.Result{Verdict: check.Unknown, Summary: why, Evidence: evidence}
+		return checkers.Result{Verdict: checkers.Unknown, Summary: why, Evidence: evidence}
 	}
 	since := originOf(run.History)
 	var slow, undecided, relapsed, mute []string
-	var findings []check.Finding
+	var findings []checkers.Finding
 	lastErrors := make(map[string]string) // This has only the nodes that answered with errors.
 	final := max(windows.FirstFinal(run.History), healed)
 	_, pending := windows.Unhealed(histories.FaultIntervals(run.History))
@@ -84,8 +84,8 @@ func (l *Liveness) check(run *check.Run) check.Result {
 		accuse := func(asked recovery, text string) {
 			evidence.Silent = append(evidence.Silent, node)
 			end := asked.askedAt + l.Bound + asked.starts.between(asked.askedAt, asked.openUntil)
-			findings = append(findings, check.Finding{
-				Class: check.ClassLiveness, Nodes: []string{node}, From: asked.askedAt, To: end, Text: text,
+			findings = append(findings, checkers.Finding{
+				Class: checkers.ClassLiveness, Nodes: []string{node}, From: asked.askedAt, To: end, Text: text,
 				Title: "No recovery on " + node,
 			})
 		}
@@ -106,13 +106,13 @@ func (l *Liveness) check(run *check.Run) check.Result {
 		case given < l.patience() && r.answered:
 			undecided = append(undecided,
 				fmt.Sprintf("%s answered %s after %s, but did not receive operations for that long", node,
-					check.Seconds(r.answeredAt-healed), since))
+					checkers.Seconds(r.answeredAt-healed), since))
 		case given < l.patience():
 			undecided = append(undecided, fmt.Sprintf("%s did not serve, but received operations for only %s", node,
-				check.Seconds(given)))
+				checkers.Seconds(given)))
 		case r.answered:
 			text := fmt.Sprintf("%s served only %s after %s; the limit is %s", node,
-				check.Seconds(r.answeredAt-healed), since, l.Bound)
+				checkers.Seconds(r.answeredAt-healed), since, l.Bound)
 			slow = append(slow, text)
 			accuse(r, text)
 		default:
@@ -124,7 +124,7 @@ func (l *Liveness) check(run *check.Run) check.Result {
 	slow = slices.Concat(slow, l.describeMute(since, lastErrors, mute...),
 		l.describeRelapsed(lastErrors, relapsed...))
 	result := judgeRecovery(evidence, since, slow, undecided)
-	return excuses.ApplyExcuses(run, result.WithFindings(check.ListedIn(evidence, findings)...))
+	return excuses.ApplyExcuses(run, result.WithFindings(checkers.ListedIn(evidence, findings)...))
 }
 
 // originOf names the time that [windows.LastHeal] returns.
@@ -172,20 +172,20 @@ func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string
 // httpErrorStatus matches the status line of an answer, such as "504 Gateway Timeout", which is no lost connection.
 var httpErrorStatus = lazy.Compile(`\b[45]\d\d [A-Z]`)
 
-func judgeRecovery(e *check.LivenessEvidence, since string, slow, undecided []string) check.Result {
-	result := check.Result{Evidence: e}
+func judgeRecovery(e *checkers.LivenessEvidence, since string, slow, undecided []string) checkers.Result {
+	result := checkers.Result{Evidence: e}
 	switch {
 	case len(slow) > 0:
-		result.Verdict, result.Summary = check.Invalid, strings.Join(slow, ", ")
+		result.Verdict, result.Summary = checkers.Invalid, strings.Join(slow, ", ")
 	case len(undecided) > 0:
-		result.Verdict, result.Summary = check.Unknown, "recovery of some nodes is unknown: "+strings.Join(undecided, ", ")
+		result.Verdict, result.Summary = checkers.Unknown, "recovery of some nodes is unknown: "+strings.Join(undecided, ", ")
 	default:
 		var longest time.Duration
 		for _, after := range e.Answered {
 			longest = max(longest, after)
 		}
-		result.Verdict = check.Valid
-		result.Summary = fmt.Sprintf("every node answered within %s of %s", check.SecondsAtMost(longest), since)
+		result.Verdict = checkers.Valid
+		result.Summary = fmt.Sprintf("every node answered within %s of %s", checkers.SecondsAtMost(longest), since)
 	}
 	return result
 }

@@ -4,13 +4,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func TestSilenceAfterALossIsNoEvidence(t *testing.T) {
-	for since, want := range map[float64]check.Verdict{6: check.Unknown, 30: check.Invalid} {
+	for since, want := range map[float64]checkers.Verdict{6: checkers.Unknown, 30: checkers.Invalid} {
 		var l checktest.Timeline
 		l.Asks("n1", 5, 6, histories.OK, true)
 		l.Asks("n2", 6, 7, histories.OK, true)

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 )
@@ -18,7 +18,7 @@ import (
 // Probes returns the checkers for the [histories.Probed] events of a history, such as "writes-after-healing",
 // "membership" and "progress", each only if it has any. If the history has a demand that this build does not know, a
 // further checker names it, and is unknown. Another one does the same for what a check has left unchecked.
-func Probes(events []histories.Event) []check.Checker {
+func Probes(events []histories.Event) []checkers.Checker {
 	names := lists.Filter(demands.Checkers(), func(name string) bool { return name != demands.Emergencies })
 	all := probesIn(events, names...)
 	if len(undeclaredDemands{}.keysIn(events)) > 0 {
@@ -31,11 +31,11 @@ func Probes(events []histories.Event) []check.Checker {
 }
 
 // EmergencyProbes is like [Probes] for the checker "restore-and-rebuild".
-func EmergencyProbes(events []histories.Event) []check.Checker {
+func EmergencyProbes(events []histories.Event) []checkers.Checker {
 	return probesIn(events, demands.Emergencies)
 }
 
-func probesIn(events []histories.Event, names ...string) (all []check.Checker) {
+func probesIn(events []histories.Event, names ...string) (all []checkers.Checker) {
 	for _, name := range names {
 		if len(probes(name).eventsIn(events)) > 0 {
 			all = append(all, probes(name))
@@ -71,9 +71,9 @@ func (undeclaredDemands) keysIn(events []histories.Event) (keys []string) {
 	return slices.Compact(keys)
 }
 
-func (u undeclaredDemands) Check(_ context.Context, run *check.Run) check.Result {
-	return check.Result{
-		Verdict: check.Unknown,
+func (u undeclaredDemands) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	return checkers.Result{
+		Verdict: checkers.Unknown,
 		Summary: "this build cannot judge the demand " + lists.And(u.keysIn(run.History)) +
 			", because it has no declaration of it; check the run with the build that has recorded it",
 	}
@@ -95,8 +95,8 @@ func (completeness) gapsIn(events []histories.Event) (gaps []string) {
 	return gaps
 }
 
-func (c completeness) Check(_ context.Context, run *check.Run) check.Result {
-	return check.Result{Verdict: check.Unknown, Summary: strings.Join(c.gapsIn(run.History), "; ")}
+func (c completeness) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	return checkers.Result{Verdict: checkers.Unknown, Summary: strings.Join(c.gapsIn(run.History), "; ")}
 }
 
 // probes is the name of a checker that judges what the harness has demanded of the cluster outside of the workload.
@@ -117,35 +117,35 @@ func (p probes) eventsIn(events []histories.Event) (own []*histories.Event) {
 }
 
 // Check reports the demands that were not met.
-func (p probes) Check(_ context.Context, run *check.Run) check.Result {
+func (p probes) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	events := p.eventsIn(run.History)
 	unmet := lists.Filter(events, func(e *histories.Event) bool { return e.Error != "" })
 	if len(unmet) == 0 {
-		return check.Result{Verdict: check.Valid, Summary: describeProbes(events)}
+		return checkers.Result{Verdict: checkers.Valid, Summary: describeProbes(events)}
 	}
-	findings := lists.Map(unmet, func(e *histories.Event) check.Finding { return probeFinding(run, e) })
+	findings := lists.Map(unmet, func(e *histories.Event) checkers.Finding { return probeFinding(run, e) })
 	first := findings[0]
-	result := check.Result{Verdict: check.Invalid, Title: first.Title, Summary: first.Text, Group: first.Group}
+	result := checkers.Result{Verdict: checkers.Invalid, Title: first.Title, Summary: first.Text, Group: first.Group}
 	if first.Group != "" {
-		groups := lists.Set(lists.Map(findings, func(f check.Finding) string { return f.Group }))
-		result.Summary += check.AndMore(len(groups)-1, "group")
+		groups := lists.Set(lists.Map(findings, func(f checkers.Finding) string { return f.Group }))
+		result.Summary += checkers.AndMore(len(groups)-1, "group")
 	}
 	result = excuses.ApplyExcuses(run, result.WithFindings(findings...))
-	if result.Verdict == check.Invalid {
-		result.Evidence = &check.Table{Title: result.Title, Text: result.Summary}
+	if result.Verdict == checkers.Invalid {
+		result.Evidence = &checkers.Table{Title: result.Title, Text: result.Summary}
 	}
 	return result
 }
 
 // probeFinding returns the finding of a demand that was not met. The harness may have made no further ones after it.
-func probeFinding(run *check.Run, e *histories.Event) check.Finding {
+func probeFinding(run *checkers.Run, e *histories.Event) checkers.Finding {
 	kind := declarationOf(e.Key)
 	unmet := strings.ReplaceAll(kind.Unmet, "NODE", e.Node)
 	isNode := func(word string) bool { return slices.Contains(run.Nodes, word) }
-	text := fmt.Sprintf("%s%s, from %s to %s: %s", check.InGroup(e.Group), unmet, check.Clock(e.Since),
-		check.Clock(e.Time), e.Error)
-	return check.Finding{
-		Class: check.Class(kind.Class), Group: e.Group, From: e.Since, To: e.Time, Title: words.Capitalized(unmet),
+	text := fmt.Sprintf("%s%s, from %s to %s: %s", checkers.InGroup(e.Group), unmet, checkers.Clock(e.Since),
+		checkers.Clock(e.Time), e.Error)
+	return checkers.Finding{
+		Class: checkers.Class(kind.Class), Group: e.Group, From: e.Since, To: e.Time, Title: words.Capitalized(unmet),
 		Nodes:     lists.Filter(strings.Fields(e.Node), isNode),
 		Text:      text,
 		Signature: slices.MaxFunc(strings.Split(kind.Unmet, "NODE"), func(a, b string) int { return len(a) - len(b) }),

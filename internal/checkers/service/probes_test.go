@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 )
@@ -16,13 +16,13 @@ func TestADemandThatThisBuildDoesNotKnowIsUnknown(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		event histories.Event
-		want  check.Verdict
+		want  checkers.Verdict
 	}{
-		"an unknown demand that failed":  {checktest.FailedProbe(5, "lease-renewed"), check.Unknown},
-		"an unknown demand that was met": {met("lease-renewed"), check.Unknown},
-		"a known demand that failed":     {checktest.FailedProbe(5, histories.LimitKept), check.Invalid},
-		"a known demand that was met":    {met(histories.LimitKept), check.Valid},
-		"the note about an overload":     {met(histories.Overloaded), check.Valid},
+		"an unknown demand that failed":  {checktest.FailedProbe(5, "lease-renewed"), checkers.Unknown},
+		"an unknown demand that was met": {met("lease-renewed"), checkers.Unknown},
+		"a known demand that failed":     {checktest.FailedProbe(5, histories.LimitKept), checkers.Invalid},
+		"a known demand that was met":    {met(histories.LimitKept), checkers.Valid},
+		"the note about an overload":     {met(histories.Overloaded), checkers.Valid},
 	} {
 		run := checktest.RunWith(nil, met(histories.WriteHealed), test.event)
 		results := judging.JudgeAll(t.Context(), run, Probes(run.History))
@@ -30,7 +30,7 @@ func TestADemandThatThisBuildDoesNotKnowIsUnknown(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
 		summary := results[len(results)-1].Summary
-		if test.want == check.Unknown && !strings.Contains(summary, `"lease-renewed"`) {
+		if test.want == checkers.Unknown && !strings.Contains(summary, `"lease-renewed"`) {
 			t.Errorf("%s: the summary %q must name the demand", name, summary)
 		}
 	}

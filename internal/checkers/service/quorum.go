@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
@@ -70,7 +70,7 @@ func (s serving) continues(before serving) bool {
 	return s.alone && before.alone && slices.Equal(s.members, before.members)
 }
 
-func newQuorums(run *check.Run, copies int, partial bool) *quorums {
+func newQuorums(run *checkers.Run, copies int, partial bool) *quorums {
 	copies = cmp.Or(copies, len(run.Nodes))
 	return &quorums{
 		nodes: run.Nodes, effects: run.Faults, traits: run.Traits, copies: min(copies, len(run.Nodes)), partial: partial,
@@ -95,7 +95,7 @@ func (q *quorums) note(e *histories.Event) bool {
 		}
 		q.mix()
 		q.noteRemovals(e)
-	case check.IsExit(e):
+	case checkers.IsExit(e):
 		q.silent[e.Node] = true
 		q.doubtRemovals(e.Time)
 	case e.Process == histories.Observer && e.Status != nil:

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
@@ -38,13 +38,13 @@ func (*QuorumServes) Name() string { return "quorum-serves" }
 func (*QuorumServes) Timed() bool { return true }
 
 // Check reads the history until the final reads, which the checker liveness judges, or until the harness lost a host.
-func (s *QuorumServes) Check(_ context.Context, run *check.Run) check.Result {
+func (s *QuorumServes) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	if s.Bound == 0 {
-		return check.Skipped(check.NeedServeLimit, "no time limit is set (--serve-within)", new(check.ServingEvidence))
+		return checkers.Skipped(checkers.NeedServeLimit, "no time limit is set (--serve-within)", new(checkers.ServingEvidence))
 	}
 	isOperation := func(e histories.Event) bool { return e.Process >= 0 && !e.Final }
 	learners := histories.InitialLearners(run.History)
-	return judging.EachGroup(run, isOperation, func(own *check.Run, split *histories.Split, group string) check.Result {
+	return judging.EachGroup(run, isOperation, func(own *checkers.Run, split *histories.Split, group string) checkers.Result {
 		copies := min(cmp.Or(s.Copies, len(run.Nodes)), len(run.Nodes)-len(learners))
 		groups := split.Names() // An operation may need any of them.
 		if group != "" {
@@ -61,11 +61,11 @@ func (s *QuorumServes) Check(_ context.Context, run *check.Run) check.Result {
 
 // check judges the operations of one group, or those that may need any group. If there are others, the clients may
 // leave the group alone for a long time.
-func (s *QuorumServes) check(run *check.Run, copies int, sparse, isOneGroup bool) check.Result {
+func (s *QuorumServes) check(run *checkers.Run, copies int, sparse, isOneGroup bool) checkers.Result {
 	sent := *run
 	var hasStarts bool // The clients then leave the cluster alone too, while their programs start.
 	sent.History, hasStarts = withoutUnsent(run.History)
-	follow := func(watch *quorumWatch) *check.ServingEvidence {
+	follow := func(watch *quorumWatch) *checkers.ServingEvidence {
 		quorums := newQuorums(&sent, copies, s.Partial)
 		quorums.isOneGroup = isOneGroup
 		return s.watch(&sent, quorums, watch)
@@ -76,9 +76,9 @@ func (s *QuorumServes) check(run *check.Run, copies int, sparse, isOneGroup bool
 	}
 	for i := range evidence.Silent {
 		silence := &evidence.Silent[i]
-		silence.Situation = check.SituationOf(run, silence.From, silence.To)
+		silence.Situation = checkers.SituationOf(run, silence.From, silence.To)
 	}
-	result := check.JudgeServing(evidence, len(run.Nodes))
+	result := checkers.JudgeServing(evidence, len(run.Nodes))
 	isStall := func(e histories.Event) bool { return run.Faults.StallsDisk(e.Fault) }
 	if !result.Skipped() || run.Traits.Promises(traits.StalledDisk) || !slices.ContainsFunc(run.History, isStall) {
 		return result
@@ -86,15 +86,15 @@ func (s *QuorumServes) check(run *check.Run, copies int, sparse, isOneGroup bool
 	// A stalled disk is the reason for the skip if the promise would have let a fault last long enough.
 	sent.Traits.Survives = append(slices.Clone(run.Traits.Survives), traits.StalledDisk)
 	if evidence.Longest <= s.Bound && follow(new(quorumWatch)).Longest > s.Bound {
-		return check.Skipped(check.NeedStalledDisk, "Raft does not demand service while a disk is stalled", evidence)
+		return checkers.Skipped(checkers.NeedStalledDisk, "Raft does not demand service while a disk is stalled", evidence)
 	}
 	return result
 }
 
 // watch passes the history to a new watch, and returns its evidence.
-func (s *QuorumServes) watch(run *check.Run, quorums *quorums, watch *quorumWatch) *check.ServingEvidence {
-	watch.evidence = &check.ServingEvidence{Bound: s.Bound}
-	losses := check.Losses(run.History)
+func (s *QuorumServes) watch(run *checkers.Run, quorums *quorums, watch *quorumWatch) *checkers.ServingEvidence {
+	watch.evidence = &checkers.ServingEvidence{Bound: s.Bound}
+	losses := checkers.Losses(run.History)
 	var operations histories.Pairing
 	for i := range run.History {
 		e := &run.History[i]
@@ -127,7 +127,7 @@ func (s *QuorumServes) watch(run *check.Run, quorums *quorums, watch *quorumWatc
 
 // quorumWatch follows the operations while one quorum must serve.
 type quorumWatch struct {
-	evidence *check.ServingEvidence
+	evidence *checkers.ServingEvidence
 	sent     histories.Pairing
 	// pending counts the operations in sent.
 	pending int
@@ -230,7 +230,7 @@ func (w *quorumWatch) fail(invoke, done *histories.Event) {
 	if !w.silent {
 		w.silent = true
 		w.evidence.Silent = append(w.evidence.Silent,
-			check.Silence{Quorum: w.quorum.members, Since: w.since, From: w.from, Updates: w.updates})
+			checkers.Silence{Quorum: w.quorum.members, Since: w.since, From: w.from, Updates: w.updates})
 	}
 	silence := &w.evidence.Silent[len(w.evidence.Silent)-1]
 	silence.To, silence.Failed = done.Time, w.failed

@@ -6,22 +6,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 )
 
-func judged(o *checktest.Outage, t *testing.T, checker *QuorumServes) (check.Result, *check.ServingEvidence) {
+func judged(o *checktest.Outage, t *testing.T, checker *QuorumServes) (checkers.Result, *checkers.ServingEvidence) {
 	t.Helper()
 	slices.SortStableFunc(o.Events, func(a, b histories.Event) int { return int(a.Time - b.Time) })
 	for i := range o.Events {
 		o.Events[i].Index = i
 	}
-	run := &check.Run{Nodes: o.Nodes, History: o.Events, Faults: checktest.Effects}
+	run := &checkers.Run{Nodes: o.Nodes, History: o.Events, Faults: checktest.Effects}
 	run.Traits.NeverLead = o.NeverLead
 	result := checker.Check(t.Context(), run)
-	return result, check.Find[*check.ServingEvidence](result)
+	return result, checkers.Find[*checkers.ServingEvidence](result)
 }
 
 // Under each of these faults n1 and n2, of three nodes, are a quorum of their own, or they are not.
@@ -94,7 +94,7 @@ func TestAQuorumThatDoesNotServeIsAViolation(t *testing.T) {
 		c.happens(o)
 		o.Clients(3, 30)
 		result, e := judged(o, t, &QuorumServes{Bound: 10 * time.Second})
-		if (result.Verdict == check.Invalid) != c.quorum || !c.quorum && !result.Skipped() {
+		if (result.Verdict == checkers.Invalid) != c.quorum || !c.quorum && !result.Skipped() {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
 		}
 		if c.quorum && (len(e.Silent) != 1 || len(e.Silent[0].Operations) != maxSilentOperations ||
@@ -137,10 +137,10 @@ func TestRemovedNodesDoNotCountForAQuorumOnceAnUpdateHasConfirmedThat(t *testing
 			o.Injects(2, 2, c.fault, "", "n4")
 			c.happens(o)
 			o.Injects(5, 3, "kill", "", "n3")
-			want := check.Invalid
+			want := checkers.Invalid
 			if serves {
 				o.Clients(6, 30, "n1", "n2")
-				want = check.Valid
+				want = checkers.Valid
 			} else {
 				o.Clients(6, 30)
 			}
@@ -157,13 +157,13 @@ func TestTheOthersMustServeBesideAStalledDiskOnlyIfThatIsPromised(t *testing.T) 
 		kind     string
 		survives []string
 		serving  []string
-		verdict  check.Verdict
-		needs    check.Need
+		verdict  checkers.Verdict
+		needs    checkers.Need
 	}{
-		"the promise is broken": {"stall", []string{traits.StalledDisk}, nil, check.Invalid, ""},
-		"the promise is kept":   {"stall", []string{traits.StalledDisk}, []string{"n1"}, check.Valid, ""},
-		"nothing is promised":   {"stall", nil, nil, check.Valid, check.NeedStalledDisk},
-		"the disk is only slow": {"slow", []string{traits.StalledDisk}, nil, check.Valid, check.NeedLongerFaults},
+		"the promise is broken": {"stall", []string{traits.StalledDisk}, nil, checkers.Invalid, ""},
+		"the promise is kept":   {"stall", []string{traits.StalledDisk}, []string{"n1"}, checkers.Valid, ""},
+		"nothing is promised":   {"stall", nil, nil, checkers.Valid, checkers.NeedStalledDisk},
+		"the disk is only slow": {"slow", []string{traits.StalledDisk}, nil, checkers.Valid, checkers.NeedLongerFaults},
 	} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
 		o.Clients(0, 2, o.Nodes...)
@@ -171,7 +171,7 @@ func TestTheOthersMustServeBesideAStalledDiskOnlyIfThatIsPromised(t *testing.T) 
 		o.Events[len(o.Events)-1].Fault.Params = map[string]string{"kind": c.kind}
 		o.Clients(3, 30, c.serving...)
 		slices.SortStableFunc(o.Events, func(a, b histories.Event) int { return int(a.Time - b.Time) })
-		run := &check.Run{Nodes: o.Nodes, History: o.Events, Faults: checktest.Effects}
+		run := &checkers.Run{Nodes: o.Nodes, History: o.Events, Faults: checktest.Effects}
 		run.Traits.Survives = c.survives
 		result := (&QuorumServes{Bound: 10 * time.Second}).Check(t.Context(), run)
 		if result.Verdict != c.verdict || result.Needs != c.needs {
@@ -218,7 +218,7 @@ func TestAQuorumThatServesIsValid(t *testing.T) {
 		o.Clients(0, 2, o.Nodes...)
 		o.Injects(2, 1, "partition", checktest.Isolated, "n3")
 		c.history(o)
-		if result, _ := judged(o, t, bound); result.Verdict != check.Valid || result.Skipped() != c.skipped {
+		if result, _ := judged(o, t, bound); result.Verdict != checkers.Valid || result.Skipped() != c.skipped {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
 		}
 	}
@@ -231,14 +231,14 @@ func TestOnlySomeSystemsServeBesideANodeThatReachesAPart(t *testing.T) {
 	for _, c := range []struct {
 		cut     string
 		partial bool
-		want    check.Verdict
-	}{{partial, true, check.Invalid}, {partial, false, check.Valid}, {ring, true, check.Valid}} {
+		want    checkers.Verdict
+	}{{partial, true, checkers.Invalid}, {partial, false, checkers.Valid}, {ring, true, checkers.Valid}} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3", "n4", "n5"}}
 		o.Clients(0, 2, o.Nodes...)
 		o.Injects(2, 1, "partition", c.cut, o.Nodes...)
 		o.Clients(3, 30)
 		result, e := judged(o, t, &QuorumServes{Bound: 10 * time.Second, Partial: c.partial})
-		if result.Verdict != c.want || c.want == check.Invalid && !slices.Equal(e.Silent[0].Quorum, []string{"n1", "n2", "n3"}) {
+		if result.Verdict != c.want || c.want == checkers.Invalid && !slices.Equal(e.Silent[0].Quorum, []string{"n1", "n2", "n3"}) {
 			t.Errorf("%+v: %s: %s", c, result.Verdict, result.Summary)
 		}
 	}
@@ -246,7 +246,7 @@ func TestOnlySomeSystemsServeBesideANodeThatReachesAPart(t *testing.T) {
 
 // With copies on five of seven nodes, four nodes may have only two of them.
 func TestAMajorityOfTheNodesMayLackAMajorityOfTheCopies(t *testing.T) {
-	for copies, want := range map[int]check.Verdict{0: check.Invalid, 5: check.Valid} {
+	for copies, want := range map[int]checkers.Verdict{0: checkers.Invalid, 5: checkers.Valid} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3", "n4", "n5", "n6", "n7"}}
 		o.Clients(0, 2, o.Nodes...)
 		o.Injects(2, 1, "kill", "", "n5", "n6", "n7")
@@ -260,11 +260,11 @@ func TestAMajorityOfTheNodesMayLackAMajorityOfTheCopies(t *testing.T) {
 func TestAQuorumThatAnswersOnlyReadsDoesNotServe(t *testing.T) {
 	for name, c := range map[string]struct {
 		succeeds func(second float64) bool
-		want     check.Verdict
+		want     checkers.Verdict
 	}{
-		"updates succeed until the fault":  {func(second float64) bool { return second < 2 }, check.Invalid},
-		"an update succeeds now and then":  {func(second float64) bool { return int(second)%8 == 0 }, check.Valid},
-		"the client's updates never do so": {func(float64) bool { return false }, check.Valid},
+		"updates succeed until the fault":  {func(second float64) bool { return second < 2 }, checkers.Invalid},
+		"an update succeeds now and then":  {func(second float64) bool { return int(second)%8 == 0 }, checkers.Valid},
+		"the client's updates never do so": {func(float64) bool { return false }, checkers.Valid},
 	} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
 		o.Injects(2, 1, "pause", "", "n3")
@@ -284,7 +284,7 @@ func TestAQuorumThatAnswersOnlyReadsDoesNotServe(t *testing.T) {
 		}
 		o.Clients(0, 30, "n1", "n2")
 		result, _ := judged(o, t, &QuorumServes{Bound: 10 * time.Second})
-		if result.Verdict != c.want || c.want == check.Invalid && !strings.Contains(result.Summary, "no update succeeded") {
+		if result.Verdict != c.want || c.want == checkers.Invalid && !strings.Contains(result.Summary, "no update succeeded") {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
 		}
 	}

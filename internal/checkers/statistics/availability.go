@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Availability measures outages, and the recovery time after each fault. It is never invalid, since a cluster without a
@@ -27,8 +27,8 @@ const usualSilence = 500 * time.Millisecond
 func (*Availability) Name() string { return "availability" }
 
 // Check measures the clients' operations without the final reads.
-func (a *Availability) Check(_ context.Context, run *check.Run) check.Result {
-	e := &check.AvailabilityEvidence{Bound: cmp.Or(a.Bound, usualSilence), Nodes: make(map[string]float64)}
+func (a *Availability) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	e := &checkers.AvailabilityEvidence{Bound: cmp.Or(a.Bound, usualSilence), Nodes: make(map[string]float64)}
 	var all []histories.Operation
 	byNode := make(map[string][]histories.Operation)
 	succeeded := false
@@ -41,7 +41,7 @@ func (a *Availability) Check(_ context.Context, run *check.Run) check.Result {
 		succeeded = succeeded || op.Type == histories.OK
 	}
 	if !succeeded {
-		return check.Result{Verdict: check.Unknown, Evidence: e, Summary: "no operation succeeded: nothing was tested"}
+		return checkers.Result{Verdict: checkers.Unknown, Evidence: e, Summary: "no operation succeeded: nothing was tested"}
 	}
 	end := time.Duration(0)
 	for _, op := range all {
@@ -52,7 +52,7 @@ func (a *Availability) Check(_ context.Context, run *check.Run) check.Result {
 	}
 	e.Outages, e.Share = outages(all, end, e.Bound)
 	for i := range e.Outages {
-		e.Outages[i].Faults = check.SituationOf(run, e.Outages[i].From, e.Outages[i].To).Faults
+		e.Outages[i].Faults = checkers.SituationOf(run, e.Outages[i].From, e.Outages[i].To).Faults
 	}
 	for _, node := range run.Nodes {
 		if asked := byNode[node]; len(asked) > 0 {
@@ -62,7 +62,7 @@ func (a *Availability) Check(_ context.Context, run *check.Run) check.Result {
 	writes := writesAmong(all)
 	_, e.WriteShare = outages(writes, end, e.Bound)
 	measureRecoveries(e, run, writes)
-	return check.Result{Verdict: check.Valid, Evidence: e, Summary: describeAvailability(e, writes[0])}
+	return checkers.Result{Verdict: checkers.Valid, Evidence: e, Summary: describeAvailability(e, writes[0])}
 }
 
 // writesAmong returns the operations that need a leader with a quorum, or all of them if the workload has no writes. It
@@ -79,7 +79,7 @@ func writesAmong(all []histories.Operation) []histories.Operation {
 
 // outages returns the times longer than bound in which clients sent operations and none succeeded, and the share of the
 // remaining time. A time without operations is no outage.
-func outages(operations []histories.Operation, end, bound time.Duration) (list []check.Outage, share float64) {
+func outages(operations []histories.Operation, end, bound time.Duration) (list []checkers.Outage, share float64) {
 	served := slices.DeleteFunc(slices.Clone(operations), func(op histories.Operation) bool {
 		return op.Type != histories.OK
 	})
@@ -96,7 +96,7 @@ func outages(operations []histories.Operation, end, bound time.Duration) (list [
 			from = min(until, operations[next].Call)
 		}
 		if until-from > bound {
-			list = append(list, check.Outage{From: from, To: until})
+			list = append(list, checkers.Outage{From: from, To: until})
 			out += until - from
 		}
 	}
@@ -113,7 +113,7 @@ func outages(operations []histories.Operation, end, bound time.Duration) (list [
 }
 
 // measureRecoveries measures the recovery time of each fault that took effect.
-func measureRecoveries(e *check.AvailabilityEvidence, run *check.Run, all []histories.Operation) {
+func measureRecoveries(e *checkers.AvailabilityEvidence, run *checkers.Run, all []histories.Operation) {
 	// The earliest return among the operations from each one on, which are in order of call.
 	earliest := make([]time.Duration, len(all)+1)
 	earliest[len(all)] = -1
@@ -141,7 +141,7 @@ func measureRecoveries(e *check.AvailabilityEvidence, run *check.Run, all []hist
 		}
 		f := effect.Fault
 		isLoss := tookLeader(run.Faults.Of(f.Name), f) && !wasLeaderTaken(run, faults, effect)
-		recovery := check.Recovery{
+		recovery := checkers.Recovery{
 			ID: f.ID, Fault: f.Name, Leader: isLoss,
 			Landed: effect.Time, AfterHit: after(effect.Time), Drawn: f.Drawn,
 		}
@@ -164,7 +164,7 @@ func tookLeader(effect histories.FaultEffect, f *histories.Fault) bool {
 
 // wasLeaderTaken reports whether another fault that was still active had already taken the leader at which a fault was
 // aimed. The election is then under way or over, so the recovery would look faster than any election.
-func wasLeaderTaken(run *check.Run, faults []histories.FaultInterval, effect histories.FaultEvent) bool {
+func wasLeaderTaken(run *checkers.Run, faults []histories.FaultInterval, effect histories.FaultEvent) bool {
 	return slices.ContainsFunc(faults, func(other histories.FaultInterval) bool {
 		began := other.First(histories.TookEffect)
 		if !began.Happened() || began.Position >= effect.Position || began.Fault.Leader != effect.Fault.Leader {
@@ -178,24 +178,24 @@ func wasLeaderTaken(run *check.Run, faults []histories.FaultInterval, effect his
 
 // describeAvailability takes one of the operations by which the recoveries were measured. It speaks of those and not of
 // the cluster, which may have recovered while the workload sent nothing.
-func describeAvailability(e *check.AvailabilityEvidence, measured histories.Operation) string {
+func describeAvailability(e *checkers.AvailabilityEvidence, measured histories.Operation) string {
 	success := "successful operation of the workload"
 	if histories.IsUpdate(measured.F, measured.Input) {
 		success = "successful write of the workload"
 	}
 	parts := []string{fmt.Sprintf("available %.1f %% of the time", 100*e.Share)}
 	if len(e.Outages) > 0 {
-		longest := slices.MaxFunc(e.Outages, func(a, b check.Outage) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
+		longest := slices.MaxFunc(e.Outages, func(a, b checkers.Outage) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
 		parts = append(parts, fmt.Sprintf("%s over %s, the longest %s", words.Plural(len(e.Outages), "outage"),
 			words.Duration(e.Bound), words.Duration(longest.To-longest.From)))
 	}
 	if len(e.Recoveries) > 0 {
-		slowest := slices.MaxFunc(e.Recoveries, func(a, b check.Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
+		slowest := slices.MaxFunc(e.Recoveries, func(a, b checkers.Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
 		if slowest.AfterHit >= 0 {
 			parts = append(parts, fmt.Sprintf("the longest time from a fault to a new %s was %s (fault %d, %s)", success,
 				words.Duration(slowest.AfterHit), slowest.ID, slowest.Title()))
 		}
-		if open := lists.Filter(e.Recoveries, func(r check.Recovery) bool { return r.AfterHit < 0 }); len(open) > 0 {
+		if open := lists.Filter(e.Recoveries, func(r checkers.Recovery) bool { return r.AfterHit < 0 }); len(open) > 0 {
 			parts = append(parts, "no new "+success+" followed "+words.Plural(len(open), "fault"))
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -44,14 +44,14 @@ func TestOutagesAreMeasured(t *testing.T) {
 		return histories.Event{Time: at, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "kill", Phase: phase, Nodes: []string{"n1"}, Leader: "n1"}}
 	}
 	events := traffic(within(3*time.Second, 5*time.Second), never)
-	run := &check.Run{Nodes: []string{"n1", "n2"}, History: append([]histories.Event{}, events...), Faults: checktest.Effects}
+	run := &checkers.Run{Nodes: []string{"n1", "n2"}, History: append([]histories.Event{}, events...), Faults: checktest.Effects}
 	run.History = append(run.History, fault(3*time.Second, histories.TookEffect), fault(4*time.Second, histories.Healed))
 	r := (&Availability{}).Check(context.Background(), run)
-	e := check.Find[*check.AvailabilityEvidence](r)
-	if r.Verdict != check.Valid || len(e.Outages) != 1 || e.Outages[0].From != 3*time.Second || e.Outages[0].To != 5010*time.Millisecond || e.Share < 0.79 || e.Share > 0.81 {
+	e := checkers.Find[*checkers.AvailabilityEvidence](r)
+	if r.Verdict != checkers.Valid || len(e.Outages) != 1 || e.Outages[0].From != 3*time.Second || e.Outages[0].To != 5010*time.Millisecond || e.Share < 0.79 || e.Share > 0.81 {
 		t.Fatalf("%s: %s: %+v", r.Verdict, r.Summary, e)
 	}
-	want := check.Recovery{ID: 1, Fault: "kill", Leader: true, Landed: 3 * time.Second, AfterHit: 2010 * time.Millisecond, Healed: 4 * time.Second, AfterAll: 1010 * time.Millisecond}
+	want := checkers.Recovery{ID: 1, Fault: "kill", Leader: true, Landed: 3 * time.Second, AfterHit: 2010 * time.Millisecond, Healed: 4 * time.Second, AfterAll: 1010 * time.Millisecond}
 	if len(e.Recoveries) != 1 || e.Recoveries[0] != want {
 		t.Errorf("%+v", e.Recoveries)
 	}
@@ -79,19 +79,19 @@ func TestAFaultTakesTheLeaderIfItHitsTheLeaderOrCutsItOff(t *testing.T) {
 }
 
 func TestClientsThatRestMakeNoOutage(t *testing.T) {
-	r := (&Availability{}).Check(context.Background(), &check.Run{History: traffic(never, within(3*time.Second, 5*time.Second))})
-	if e := check.Find[*check.AvailabilityEvidence](r); len(e.Outages) > 0 || e.Share != 1 {
+	r := (&Availability{}).Check(context.Background(), &checkers.Run{History: traffic(never, within(3*time.Second, 5*time.Second))})
+	if e := checkers.Find[*checkers.AvailabilityEvidence](r); len(e.Outages) > 0 || e.Share != 1 {
 		t.Errorf("%+v", e)
 	}
 }
 
 func TestAnOutageThatNeverEndsIsOne(t *testing.T) {
-	r := (&Availability{}).Check(context.Background(), &check.Run{History: traffic(within(8*time.Second, time.Minute), never)})
-	if e := check.Find[*check.AvailabilityEvidence](r); len(e.Outages) != 1 || e.Outages[0].To != 10*time.Second {
+	r := (&Availability{}).Check(context.Background(), &checkers.Run{History: traffic(within(8*time.Second, time.Minute), never)})
+	if e := checkers.Find[*checkers.AvailabilityEvidence](r); len(e.Outages) != 1 || e.Outages[0].To != 10*time.Second {
 		t.Errorf("%+v", e)
 	}
 	for name, events := range map[string][]histories.Event{"nothing": nil, "only failures": traffic(within(0, time.Minute), never)} {
-		if r := (&Availability{}).Check(context.Background(), &check.Run{History: events}); r.Verdict != check.Unknown {
+		if r := (&Availability{}).Check(context.Background(), &checkers.Run{History: events}); r.Verdict != checkers.Unknown {
 			t.Errorf("%s: %s", name, r.Verdict)
 		}
 	}
@@ -110,8 +110,8 @@ func TestReadsWithoutALeaderAreNoRecovery(t *testing.T) {
 	}
 	kill := &histories.Fault{ID: 1, Name: "kill", Phase: histories.TookEffect}
 	events = append(events, histories.Event{Time: 3 * time.Second, Process: histories.Nemesis, Fault: kill})
-	result := new(Availability).Check(t.Context(), &check.Run{History: events, Faults: checktest.Effects})
-	e := check.Find[*check.AvailabilityEvidence](result)
+	result := new(Availability).Check(t.Context(), &checkers.Run{History: events, Faults: checktest.Effects})
+	e := checkers.Find[*checkers.AvailabilityEvidence](result)
 	if got := e.Recoveries[0].AfterHit; got != 2010*time.Millisecond {
 		t.Errorf("the recovery took %s, want the 2.01s until the first write", got)
 	}
@@ -131,9 +131,9 @@ func TestALeaderIsLostOnlyOnce(t *testing.T) {
 	pause(3, 3, histories.TookEffect, "n2")
 	pause(4, 3, histories.Healed, "n2")
 	pause(5, 4, histories.TookEffect, "n2")
-	result := new(Availability).Check(t.Context(), &check.Run{History: events, Faults: checktest.Effects})
+	result := new(Availability).Check(t.Context(), &checkers.Run{History: events, Faults: checktest.Effects})
 	for i, want := range []bool{true, false, true, true} {
-		if got := check.Find[*check.AvailabilityEvidence](result).Recoveries[i]; got.Leader != want {
+		if got := checkers.Find[*checkers.AvailabilityEvidence](result).Recoveries[i]; got.Leader != want {
 			t.Errorf("the recovery %+v must have Leader %t", got, want)
 		}
 	}

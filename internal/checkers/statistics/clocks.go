@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 )
 
 // Clocks reports the offsets of the nodes' wall clocks. It is never invalid, since a correct system tolerates any
@@ -19,10 +19,10 @@ type Clocks struct{}
 func (*Clocks) Name() string { return "clocks" }
 
 // Check reports the range of each node's offset.
-func (*Clocks) Check(_ context.Context, run *check.Run) check.Result {
-	e := check.ClocksOf(run)
+func (*Clocks) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	e := checkers.ClocksOf(run)
 	if len(e.Nodes) == 0 {
-		return check.Result{Verdict: check.Valid, Evidence: e, Summary: "not recorded: no node reports its clock"}
+		return checkers.Result{Verdict: checkers.Valid, Evidence: e, Summary: "not recorded: no node reports its clock"}
 	}
 	var words []string
 	for _, node := range slices.Sorted(maps.Keys(e.Nodes)) {
@@ -33,8 +33,8 @@ func (*Clocks) Check(_ context.Context, run *check.Run) check.Result {
 		}
 		words = append(words, fmt.Sprintf("%s %s to %s", node, signed(low), signed(high)))
 	}
-	return check.Result{
-		Verdict: check.Valid, Evidence: e, Summary: "clock offsets relative to the checker: " + strings.Join(words, ", "),
+	return checkers.Result{
+		Verdict: checkers.Valid, Evidence: e, Summary: "clock offsets relative to the checker: " + strings.Join(words, ", "),
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 func TestClocksAreGathered(t *testing.T) {
-	run := &check.Run{Nodes: []string{"n1"}}
+	run := &checkers.Run{Nodes: []string{"n1"}}
 	if r := (&Clocks{}).Check(context.Background(), run); !strings.Contains(r.Summary, "not recorded") {
 		t.Error(r.Summary)
 	}
@@ -19,7 +19,7 @@ func TestClocksAreGathered(t *testing.T) {
 		run.History = append(run.History, histories.Event{Time: time.Duration(i), Process: histories.Observer, F: "clock", Node: "n1", Clock: &histories.Clock{Offset: offset}})
 	}
 	r := (&Clocks{}).Check(context.Background(), run)
-	if r.Verdict != check.Valid || len(check.Find[*check.ClocksEvidence](r).Nodes["n1"]) != 3 || !strings.Contains(r.Summary, "n1 −2s to +1ms") {
+	if r.Verdict != checkers.Valid || len(checkers.Find[*checkers.ClocksEvidence](r).Nodes["n1"]) != 3 || !strings.Contains(r.Summary, "n1 −2s to +1ms") {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/histories/messages"
 )
 
@@ -18,11 +18,11 @@ type Messages struct{}
 func (Messages) Name() string { return "messages" }
 
 // Check reads the records of all nodes.
-func (Messages) Check(ctx context.Context, run *check.Run) check.Result {
-	e := &check.MessagesEvidence{Operations: len(histories.Operations(run.History))}
+func (Messages) Check(ctx context.Context, run *checkers.Run) checkers.Result {
+	e := &checkers.MessagesEvidence{Operations: len(histories.Operations(run.History))}
 	for _, node := range slices.Sorted(maps.Keys(run.Messages)) {
 		if ctx.Err() != nil {
-			return check.Result{Verdict: check.Unknown, Summary: "the check was interrupted"}
+			return checkers.Result{Verdict: checkers.Unknown, Summary: "the check was interrupted"}
 		}
 		err := messages.Read(run.Messages[node], func(m *messages.Message) {
 			e.Clients += m.OmittedClients
@@ -36,12 +36,12 @@ func (Messages) Check(ctx context.Context, run *check.Run) check.Result {
 			}
 		})
 		if err != nil {
-			return check.Result{
-				Verdict: check.Unknown, Summary: fmt.Sprintf("the messages of %s are not counted: %v", node, err),
+			return checkers.Result{
+				Verdict: checkers.Unknown, Summary: fmt.Sprintf("the messages of %s are not counted: %v", node, err),
 			}
 		}
 	}
-	return check.Result{Verdict: check.Valid, Evidence: e,
+	return checkers.Result{Verdict: checkers.Valid, Evidence: e,
 		Summary: fmt.Sprintf("%.1f messages an operation, %.1f of them between servers",
 			e.PerOperation(e.Clients+e.Servers), e.PerOperation(e.Servers))}
 }

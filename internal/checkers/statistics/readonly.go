@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // A system counts as read-only when this many updates in a row have failed. After some have succeeded, the failures
@@ -91,5 +91,5 @@ func readOnly(events []histories.Event, operations []histories.Operation) string
 		return ""
 	}
 	return fmt.Sprintf("from %s on the system answered only reads, although no fault was active: all %d updates failed "+
-		"(the last one: %s)", check.Seconds(failed[0].Call), len(failed), failed[len(failed)-1].Error)
+		"(the last one: %s)", checkers.Seconds(failed[0].Call), len(failed), failed[len(failed)-1].Error)
 }

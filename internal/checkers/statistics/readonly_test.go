@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -26,12 +26,12 @@ func TestASystemThatAnswersOnlyReadsIsUndecided(t *testing.T) {
 		"no read succeeds either": {read + write + begin + end + strings.Repeat(failure, 40) + read, ""},
 		"the workload only reads": {strings.Repeat(read, 20), ""},
 	} {
-		run := &check.Run{History: checktest.Scripted(strings.TrimSuffix(c.script, "; "))}
+		run := &checkers.Run{History: checktest.Scripted(strings.TrimSuffix(c.script, "; "))}
 		for i := range run.History {
 			run.History[i].Time = time.Duration(i) * 100 * time.Millisecond
 		}
 		got := (&Stats{MinimumOK: 1}).Check(t.Context(), run)
-		if (got.Verdict == check.Unknown) != (c.says != "") || !strings.Contains(got.Summary, c.says) {
+		if (got.Verdict == checkers.Unknown) != (c.says != "") || !strings.Contains(got.Summary, c.says) {
 			t.Errorf("%s: %s: %s", name, got.Verdict, got.Summary)
 		}
 	}

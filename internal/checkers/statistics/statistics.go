@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/operations"
 )
 
@@ -29,7 +29,7 @@ type Stats struct {
 func (*Stats) Name() string { return "statistics" }
 
 // Check counts outcomes, latencies and rates.
-func (s *Stats) Check(_ context.Context, run *check.Run) check.Result {
+func (s *Stats) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	c, operations := make(counter), histories.Operations(run.History)
 	var updates updateCounts
 	for i := range operations {
@@ -37,7 +37,7 @@ func (s *Stats) Check(_ context.Context, run *check.Run) check.Result {
 		updates.add(&operations[i])
 	}
 	calm := calmLatencies(run.History, operations)
-	statistics := &check.Statistics{
+	statistics := &checkers.Statistics{
 		Operations: c.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
 		CalmOK: len(calm), CalmP99: quantile(calm, 0.99),
 	}
@@ -45,30 +45,30 @@ func (s *Stats) Check(_ context.Context, run *check.Run) check.Result {
 }
 
 // CheckFile counts outcomes and latencies.
-func (s *Stats) CheckFile(ctx context.Context, _ *check.Run, path string) (check.Result, error) {
+func (s *Stats) CheckFile(ctx context.Context, _ *checkers.Run, path string) (checkers.Result, error) {
 	c := make(counter)
 	var updates updateCounts
 	err := operations.OfFile(ctx, path)(func(op *histories.Operation) {
 		c.add(op)
 		updates.add(op)
 	})
-	return s.result(&check.Statistics{Operations: c.counts()}, updates.noneSucceeded()), err
+	return s.result(&checkers.Statistics{Operations: c.counts()}, updates.noneSucceeded()), err
 }
 
 // result judges the statistics. onlyReads is empty unless the system has answered nothing but reads.
-func (s *Stats) result(statistics *check.Statistics, onlyReads string) check.Result {
+func (s *Stats) result(statistics *checkers.Statistics, onlyReads string) checkers.Result {
 	statistics.MinimumOK = s.MinimumOK
 	all := statistics.Operations[""]
-	result := check.Result{Evidence: statistics, Verdict: check.Valid}
+	result := checkers.Result{Evidence: statistics, Verdict: checkers.Valid}
 	result.Summary = fmt.Sprintf("%d operations: %d ok%s, %d fail, %d info; latency p50 %s, p99 %s",
 		all.OK+all.Fail+all.Info, all.OK, countRefused(statistics), all.Fail-all.Refused, all.Info,
 		words.Duration(all.P50), words.Duration(all.P99))
 	if all.OK < s.MinimumOK {
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("only %s, the minimum is %d: the run tested too little",
 			words.Plural(all.OK, "ok operation"), s.MinimumOK)
 	} else if onlyReads != "" && s.MinimumOK > 0 {
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = onlyReads
 	}
 	return result
@@ -76,7 +76,7 @@ func (s *Stats) result(statistics *check.Statistics, onlyReads string) check.Res
 
 // countRefused says how many operations found their condition false, or returns "" if none did. They are counted apart
 // from the other failed ones, because they are no errors, and are checked like those that succeed.
-func countRefused(s *check.Statistics) string {
+func countRefused(s *checkers.Statistics) string {
 	switch refused := s.Operations[""].Refused; refused {
 	case 0:
 		return ""
@@ -92,7 +92,7 @@ type counter map[string]*tally
 
 // tally counts the operations of one name.
 type tally struct {
-	check.Counts
+	checkers.Counts
 	latencies []time.Duration
 }
 
@@ -120,8 +120,8 @@ func (c counter) add(op *histories.Operation) {
 }
 
 // counts returns the counts by name, and the total of all operations under the name "".
-func (c counter) counts() map[string]check.Counts {
-	all, byName := new(tally), make(map[string]check.Counts)
+func (c counter) counts() map[string]checkers.Counts {
+	all, byName := new(tally), make(map[string]checkers.Counts)
 	for f, n := range c {
 		all.OK, all.Fail, all.Info = all.OK+n.OK, all.Fail+n.Fail, all.Info+n.Info
 		all.Refused += n.Refused
@@ -133,7 +133,7 @@ func (c counter) counts() map[string]check.Counts {
 }
 
 // measured returns the counts with the latencies.
-func (n *tally) measured() check.Counts {
+func (n *tally) measured() checkers.Counts {
 	slices.Sort(n.latencies)
 	n.P50, n.P90 = quantile(n.latencies, 0.5), quantile(n.latencies, 0.9)
 	n.P99, n.Max = quantile(n.latencies, 0.99), quantile(n.latencies, 1)
@@ -153,21 +153,21 @@ func quantile(sorted []time.Duration, q float64) time.Duration {
 type interval struct{ from, to time.Duration }
 
 // phases splits the clients' time at the faults: before the first, during any, between them, and after the last.
-func phases(events []histories.Event) []check.PhaseRate {
+func phases(events []histories.Event) []checkers.PhaseRate {
 	whole, ok := clientTime(events)
 	if !ok {
 		return nil
 	}
 	faults := faultTimes(events, whole.to, "")
 	if len(faults) == 0 {
-		return []check.PhaseRate{rate("without faults", events, whole)}
+		return []checkers.PhaseRate{rate("without faults", events, whole)}
 	}
 	first, last := faults[0].from, faults[len(faults)-1].to
 	var between []interval
 	for i, fault := range faults[1:] {
 		between = append(between, interval{faults[i].to, fault.from})
 	}
-	list := []check.PhaseRate{
+	list := []checkers.PhaseRate{
 		rate("before faults", events, interval{min(whole.from, first), first}),
 		rate("during faults", events, faults...),
 	}
@@ -223,8 +223,8 @@ func union(times []interval) []interval {
 }
 
 // rate counts the ok completions in the intervals, which must be in order.
-func rate(name string, events []histories.Event, times ...interval) check.PhaseRate {
-	p := check.PhaseRate{Name: name, From: times[0].from, To: times[len(times)-1].to}
+func rate(name string, events []histories.Event, times ...interval) checkers.PhaseRate {
+	p := checkers.PhaseRate{Name: name, From: times[0].from, To: times[len(times)-1].to}
 	next := 0
 	for i := range events {
 		e := &events[i]
@@ -259,7 +259,7 @@ func perSecond(n int, in time.Duration) float64 {
 }
 
 // underFaults measures the performance while each kind of fault was active.
-func underFaults(events []histories.Event, operations []histories.Operation) []check.FaultRate {
+func underFaults(events []histories.Event, operations []histories.Operation) []checkers.FaultRate {
 	whole, ok := clientTime(events)
 	if !ok {
 		return nil
@@ -270,10 +270,10 @@ func underFaults(events []histories.Event, operations []histories.Operation) []c
 			effective[f.Name] = true
 		}
 	}
-	var rates []check.FaultRate
+	var rates []checkers.FaultRate
 	for _, name := range slices.Sorted(maps.Keys(effective)) {
 		times := faultTimes(events, whole.to, name)
-		r := check.FaultRate{Fault: name, For: length(times)}
+		r := checkers.FaultRate{Fault: name, For: length(times)}
 		var latencies []time.Duration
 		for i := range operations {
 			switch op := &operations[i]; {

@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
-	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
-func statisticsOf(t *testing.T, minimum int, history func(l *checktest.Timeline)) check.Result {
+func statisticsOf(t *testing.T, minimum int, history func(l *checktest.Timeline)) checkers.Result {
 	t.Helper()
 	var l checktest.Timeline
 	history(&l)
@@ -25,19 +26,19 @@ func TestARunInWhichLittleWasOKIsUnknown(t *testing.T) {
 		l.Asks("n1", 2, 3, histories.OK, false)
 		l.Asks("n1", 3, 4, histories.Info, false)
 	}
-	if result := statisticsOf(t, 2, two); result.Verdict != check.Valid {
+	if result := statisticsOf(t, 2, two); result.Verdict != checkers.Valid {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
-	if result := statisticsOf(t, 3, two); result.Verdict != check.Unknown || !strings.Contains(result.Summary, "only 2 ok operations") {
+	if result := statisticsOf(t, 3, two); result.Verdict != checkers.Unknown || !strings.Contains(result.Summary, "only 2 ok operations") {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
-	if result := statisticsOf(t, 1, func(*checktest.Timeline) {}); result.Verdict != check.Unknown {
+	if result := statisticsOf(t, 1, func(*checktest.Timeline) {}); result.Verdict != checkers.Unknown {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
 }
 
 func TestOutcomesAndLatenciesAreCounted(t *testing.T) {
-	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+	s := checkers.Find[*checkers.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
 		at := 0.0
 		for i := range 100 {
 			latency := float64(i+1) / 1000
@@ -49,7 +50,7 @@ func TestOutcomesAndLatenciesAreCounted(t *testing.T) {
 		l.At(at+9, histories.Event{Process: l.Next, F: "write", Node: "n1", Value: histories.Int(1)})
 	}))
 	ms := time.Millisecond
-	want := map[string]check.Counts{
+	want := map[string]checkers.Counts{
 		"":      {OK: 100, Fail: 1, Info: 2, P50: 50 * ms, P90: 90 * ms, P99: 99 * ms, Max: 100 * ms},
 		"read":  {OK: 100, Fail: 1, Info: 1, P50: 50 * ms, P90: 90 * ms, P99: 99 * ms, Max: 100 * ms},
 		"write": {Info: 1},
@@ -79,7 +80,7 @@ func TestRefusedOperationsAreExplained(t *testing.T) {
 }
 
 func TestRatesAreSplitAtTheFaults(t *testing.T) {
-	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+	s := checkers.Find[*checkers.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
 		l.Asks("n1", 0, 1, histories.OK, false) // before
 		l.Fault(2, 1, histories.Inject, "n1")
 		l.Asks("n1", 2, 3, histories.OK, false) // during the first
@@ -110,7 +111,7 @@ func TestRatesAreSplitAtTheFaults(t *testing.T) {
 }
 
 func TestAFaultThatNeverHealsLastsToTheEnd(t *testing.T) {
-	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+	s := checkers.Find[*checkers.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
 		l.Asks("n1", 0, 1, histories.OK, false)
 		l.Fault(2, 1, histories.Inject, "n1")
 		l.Fault(3, 1, histories.Stuck, "n1")
@@ -122,7 +123,7 @@ func TestAFaultThatNeverHealsLastsToTheEnd(t *testing.T) {
 }
 
 func TestWithoutFaultsThereIsOneRate(t *testing.T) {
-	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+	s := checkers.Find[*checkers.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
 		for i := range 10 {
 			l.Asks("n1", float64(i), float64(i+1), histories.OK, false)
 		}
@@ -136,7 +137,7 @@ func TestClientsAreMeasuredUnderEachFault(t *testing.T) {
 	fault := func(l *checktest.Timeline, at float64, id int, name string, phase histories.Phase) {
 		l.At(at, histories.Event{Process: histories.Nemesis, Type: histories.Info, F: name, Fault: &histories.Fault{ID: id, Name: name, Phase: phase}})
 	}
-	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+	s := checkers.Find[*checkers.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
 		l.Asks("n1", 0, 1, histories.OK, false)
 		fault(l, 2, 1, "kill", histories.TookEffect)
 		l.Asks("n1", 2, 2.5, histories.OK, false)
@@ -149,14 +150,14 @@ func TestClientsAreMeasuredUnderEachFault(t *testing.T) {
 		fault(l, 9, 3, "kill", histories.Healed)
 		l.Asks("n1", 9, 10, histories.OK, false)
 	}))
-	want := []check.FaultRate{{Fault: "kill", For: 4 * time.Second, OK: 2, PerSec: 0.5, P50: 500 * time.Millisecond, P99: time.Second, Failed: 1}}
+	want := []checkers.FaultRate{{Fault: "kill", For: 4 * time.Second, OK: 2, PerSec: 0.5, P50: 500 * time.Millisecond, P99: time.Second, Failed: 1}}
 	if diff := cmp.Diff(want, s.Under); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestTheLatencyWithoutFaultsOmitsEachOperationThatAFaultOverlaps(t *testing.T) {
-	s := check.Find[*check.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
+	s := checkers.Find[*checkers.Statistics](statisticsOf(t, 1, func(l *checktest.Timeline) {
 		l.Asks("n1", 0, 0.5, histories.OK, false)
 		// This operation begins before the fault and ends after it.
 		read := histories.Event{Process: 100, F: "read", Key: "k", Node: "n1"}

@@ -13,8 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
@@ -31,19 +31,19 @@ type Fsyncs struct {
 }
 
 // Name is "fsyncs".
-func (*Fsyncs) Name() string { return check.FsyncsName }
+func (*Fsyncs) Name() string { return checkers.FsyncsName }
 
 const maxUnsyncedRows = 20
 
 // Check judges the entries between the first and the last fsync of a record, since a record can begin late or end
 // early. It skips a node whose host or disk layer was lost, or whose files are damaged. The run has recorded either
 // fact, and is not valid because of it.
-func (c *Fsyncs) Check(ctx context.Context, run *check.Run) check.Result {
+func (c *Fsyncs) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	var found syncFindings
 	var problems error
-	cut := check.CutTraces(run)
+	cut := checkers.CutTraces(run)
 	for _, node := range slices.Sorted(maps.Keys(c.Records)) {
-		intact := min(check.IntactLines(run, run.Traces[node]), check.IntactLines(run, c.Records[node])) == math.MaxInt
+		intact := min(checkers.IntactLines(run, run.Traces[node]), checkers.IntactLines(run, c.Records[node])) == math.MaxInt
 		if cut[node] == "" && run.Traces[node] != "" && intact {
 			problems = errors.Join(problems, found.compare(ctx, node, run.Traces[node], c.Records[node]))
 		}
@@ -52,14 +52,14 @@ func (c *Fsyncs) Check(ctx context.Context, run *check.Run) check.Result {
 	case found.violations > 0:
 		return found.result(run.Started)
 	case problems != nil:
-		return check.Result{
-			Verdict: check.Unknown, Summary: fmt.Sprintf("traces and fsyncs could not be compared: %v", problems),
+		return checkers.Result{
+			Verdict: checkers.Unknown, Summary: fmt.Sprintf("traces and fsyncs could not be compared: %v", problems),
 		}
 	case found.writes == 0:
-		return check.Skipped(check.NeedMoreWrites, "no write of an entry lies between two recorded fsyncs", nil)
+		return checkers.Skipped(checkers.NeedMoreWrites, "no write of an entry lies between two recorded fsyncs", nil)
 	}
-	return check.Result{
-		Verdict: check.Valid, Summary: fmt.Sprintf("each of %s had its fsync", words.Plural(found.writes, "durable write")),
+	return checkers.Result{
+		Verdict: checkers.Valid, Summary: fmt.Sprintf("each of %s had its fsync", words.Plural(found.writes, "durable write")),
 	}
 }
 
@@ -117,11 +117,11 @@ func (f *syncFindings) compare(ctx context.Context, node, trace, record string) 
 	return err
 }
 
-func (f *syncFindings) result(started time.Time) check.Result {
+func (f *syncFindings) result(started time.Time) checkers.Result {
 	slices.SortStableFunc(f.unsynced, func(a, b unsyncedEntry) int { return cmp.Compare(a.reported, b.reported) })
-	clock := func(at int64) string { return check.Clock(time.Unix(0, at).Sub(started)) }
+	clock := func(at int64) string { return checkers.Clock(time.Unix(0, at).Sub(started)) }
 	between := func(from, to int64) string { return fmt.Sprintf("%.3f ms", float64(to-from)/1e6) }
-	table := &check.Table{
+	table := &checkers.Table{
 		Title: "Entries that were reported as durable without an fsync",
 		Text: "No fsync of the node began after the append and succeeded before the report. A power failure at the time " +
 			"of the report would have removed the entry.",
@@ -139,12 +139,12 @@ func (f *syncFindings) result(started time.Time) check.Result {
 		when = "before the first operation"
 	}
 	title := "Entry reported as durable before its fsync on " + u.node
-	summary := check.InGroup(u.group) + fmt.Sprintf(
+	summary := checkers.InGroup(u.group) + fmt.Sprintf(
 		"%s %s reported entry %d as durable, but no fsync had covered the entry (%d of %s)",
 		when, u.node, u.Index, f.violations, words.Plural(f.writes, "write"))
-	result := check.Result{Verdict: check.Invalid, Evidence: table, Title: title, Group: u.group, Summary: summary}
-	return result.WithFindings(check.Finding{
-		Class: check.ClassSafety, Nodes: []string{u.node}, Group: u.group, Title: title, Text: summary,
+	result := checkers.Result{Verdict: checkers.Invalid, Evidence: table, Title: title, Group: u.group, Summary: summary}
+	return result.WithFindings(checkers.Finding{
+		Class: checkers.ClassSafety, Nodes: []string{u.node}, Group: u.group, Title: title, Text: summary,
 		From: time.Unix(0, u.at).Sub(started), To: time.Unix(0, u.reported).Sub(started),
 		MayHideOthers: true,
 	})

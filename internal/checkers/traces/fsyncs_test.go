@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 )
 
 func appendedAt(at, index, term int) string {
@@ -20,7 +20,7 @@ func persistedAt(at, index, term int) string {
 }
 
 // withFsyncs returns a checker and a run of one node, with a record and with events after the start of the node.
-func withFsyncs(t testing.TB, record string, events ...string) (*Fsyncs, *check.Run) {
+func withFsyncs(t testing.TB, record string, events ...string) (*Fsyncs, *checkers.Run) {
 	t.Helper()
 	var trace strings.Builder
 	for i, event := range append([]string{`"time":1,` + begins}, events...) {
@@ -33,13 +33,13 @@ func withFsyncs(t testing.TB, record string, events ...string) (*Fsyncs, *check.
 		}
 		return map[string]string{"n1": path}
 	}
-	return &Fsyncs{Records: file(record)}, &check.Run{Nodes: []string{"n1"}, Traces: file(trace.String()), Started: time.Unix(0, 0)}
+	return &Fsyncs{Records: file(record)}, &checkers.Run{Nodes: []string{"n1"}, Traces: file(trace.String()), Started: time.Unix(0, 0)}
 }
 
 func TestADurableEntryNeedsAnFsyncAfterItsAppend(t *testing.T) {
 	const (
 		first, last               = "2 3\n", "90 91\n"
-		synced, unsynced, skipped = "had its fsync", "n1 reported entry 1 as durable, but no fsync", check.NotChecked
+		synced, unsynced, skipped = "had its fsync", "n1 reported entry 1 as durable, but no fsync", checkers.NotChecked
 	)
 	one := []string{appendedAt(10, 1, 1), persistedAt(20, 1, 1)}
 	// The third write restores entry 1 of term 1. The report of the first write arrives after that append.
@@ -49,21 +49,21 @@ func TestADurableEntryNeedsAnFsyncAfterItsAppend(t *testing.T) {
 	for name, c := range map[string]struct {
 		record  string
 		events  []string
-		verdict check.Verdict
+		verdict checkers.Verdict
 		summary string
 	}{
-		"an fsync in between":        {first + "11 19\n" + last, one, check.Valid, synced},
-		"no fsync":                   {first + last, one, check.Invalid, unsynced},
-		"it began before the append": {first + "9 19\n" + last, one, check.Invalid, unsynced},
-		"it ended after the report":  {first + "11 21\n" + last, one, check.Invalid, unsynced},
-		"a longer fsync beside it":   {first + "11 15\n9 19\n" + last, one, check.Valid, synced},
-		"an entry appended twice":    {first + "11 13\n" + last, restored, check.Valid, synced},
-		"a snapshot, no entry":       {first + last, []string{appendedAt(10, 1, 1), persistedAt(20, 5, 2)}, check.Valid, skipped},
-		"the record begins later":    {last, one, check.Valid, skipped},
-		"the record ends earlier":    {first + "11 2", one, check.Valid, skipped},
-		"an empty record":            {"", one, check.Valid, skipped},
-		"other line ends":            {"2 3\r\n11 19\r\n90 91\r\n", one, check.Valid, synced},
-		"a damaged record":           {first + "11 x\n" + last, one, check.Unknown, "line 2: want two times"},
+		"an fsync in between":        {first + "11 19\n" + last, one, checkers.Valid, synced},
+		"no fsync":                   {first + last, one, checkers.Invalid, unsynced},
+		"it began before the append": {first + "9 19\n" + last, one, checkers.Invalid, unsynced},
+		"it ended after the report":  {first + "11 21\n" + last, one, checkers.Invalid, unsynced},
+		"a longer fsync beside it":   {first + "11 15\n9 19\n" + last, one, checkers.Valid, synced},
+		"an entry appended twice":    {first + "11 13\n" + last, restored, checkers.Valid, synced},
+		"a snapshot, no entry":       {first + last, []string{appendedAt(10, 1, 1), persistedAt(20, 5, 2)}, checkers.Valid, skipped},
+		"the record begins later":    {last, one, checkers.Valid, skipped},
+		"the record ends earlier":    {first + "11 2", one, checkers.Valid, skipped},
+		"an empty record":            {"", one, checkers.Valid, skipped},
+		"other line ends":            {"2 3\r\n11 19\r\n90 91\r\n", one, checkers.Valid, synced},
+		"a damaged record":           {first + "11 x\n" + last, one, checkers.Unknown, "line 2: want two times"},
 	} {
 		checker, run := withFsyncs(t, c.record, c.events...)
 		if r := checker.Check(t.Context(), run); r.Verdict != c.verdict || !strings.Contains(r.Summary, c.summary) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
@@ -22,7 +22,7 @@ func TestTheTracesOfGroupsAreCheckedApart(t *testing.T) {
 		line("b", 2, "term", 7)
 		line("a", 2, "term", 3)
 		line("b", 3, "term", second)
-		run := &check.Run{Nodes: []string{"n1"}, Traces: checktest.FilesOf(t, trace.String())}
+		run := &checkers.Run{Nodes: []string{"n1"}, Traces: checktest.FilesOf(t, trace.String())}
 		checktest.WantGroup(t, "finished", new(Invariants).Check(t.Context(), run), violated)
 
 		live := NewLiveTraces()
@@ -45,7 +45,7 @@ func TestATermMayFallOnlyAfterTheReplicasOfItsGroupHaveMoved(t *testing.T) {
 			Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "move", Phase: histories.Inject, Group: moved},
 		})
 		o.Reports(9, "n1", "a#1", "follower", 1)
-		run := &check.Run{Nodes: o.Nodes, History: o.Events, Faults: histories.FaultEffects{"move": {MovesReplicas: true}}}
+		run := &checkers.Run{Nodes: o.Nodes, History: o.Events, Faults: histories.FaultEffects{"move": {MovesReplicas: true}}}
 		checktest.WantGroup(t, "a move of "+moved, new(Invariants).Check(t.Context(), run), violated)
 	}
 }

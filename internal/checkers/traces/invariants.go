@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
@@ -31,7 +31,7 @@ type Invariants struct {
 	// has removed durable data: otherwise the cause of an event may be missing.
 	SharedClock bool
 	// Evidence, if it is not nil, comes from events that were checked as they happened. No traces are read then.
-	Evidence *check.InvariantsEvidence
+	Evidence *checkers.InvariantsEvidence
 	// AppliedTerms is true if the nodes' status reports the term of the last applied entry, like etcd's, and not the
 	// current term. The former decreases at a restart until the log is applied again.
 	AppliedTerms bool
@@ -40,17 +40,17 @@ type Invariants struct {
 }
 
 // Name is "raft-invariants".
-func (*Invariants) Name() string { return check.InvariantsName }
+func (*Invariants) Name() string { return checkers.InvariantsName }
 
 // Check reads the traces. Invariants that depend on the missing part of an incomplete trace are undecided. Without
 // complete traces it checks the terms of the nodes' status, and the summary names the unchecked invariants.
-func (c *Invariants) Check(ctx context.Context, run *check.Run) check.Result {
+func (c *Invariants) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	result := c.checkWithQuorums(ctx, run)
-	if result.Verdict == check.Invalid || c.Evidence != nil || len(run.Traces) == 0 {
+	if result.Verdict == checkers.Invalid || c.Evidence != nil || len(run.Traces) == 0 {
 		return result
 	}
 	byStatus := c.checkStatuses(run)
-	if byStatus.Verdict == check.Invalid && !c.refutes(ctx, run, result, byStatus) {
+	if byStatus.Verdict == checkers.Invalid && !c.refutes(ctx, run, result, byStatus) {
 		return byStatus
 	}
 	return result
@@ -58,9 +58,9 @@ func (c *Invariants) Check(ctx context.Context, run *check.Run) check.Result {
 
 // refutes reports whether the traces show that no term has decreased where the statuses say so. That needs complete
 // traces, which go on until the time of those statuses. The traces from the hooks of a library can always end early.
-func (c *Invariants) refutes(ctx context.Context, run *check.Run, byTraces, byStatus check.Result) bool {
-	traced := check.Find[*check.InvariantsEvidence](byTraces)
-	if c.Observed || byTraces.Verdict != check.Valid || traced.Report.Checks[invariants.TermMonotone] == 0 {
+func (c *Invariants) refutes(ctx context.Context, run *checkers.Run, byTraces, byStatus checkers.Result) bool {
+	traced := checkers.Find[*checkers.InvariantsEvidence](byTraces)
+	if c.Observed || byTraces.Verdict != checkers.Valid || traced.Report.Checks[invariants.TermMonotone] == 0 {
 		return false
 	}
 	ends := checkTraces(ctx, run, false, nil).ends
@@ -68,19 +68,19 @@ func (c *Invariants) refutes(ctx context.Context, run *check.Run, byTraces, bySt
 		end, isKnown := ends[v.Node]
 		return isKnown && time.Unix(0, end.last).Before(run.Started.Add(v.At-termStored))
 	}
-	return !slices.ContainsFunc(check.Find[*check.InvariantsEvidence](byStatus).Report.Violations, isAfterTrace)
+	return !slices.ContainsFunc(checkers.Find[*checkers.InvariantsEvidence](byStatus).Report.Violations, isAfterTrace)
 }
 
 // checkWithQuorums leaves out the invariants that do not apply to the quorums of the system.
-func (c *Invariants) checkWithQuorums(ctx context.Context, run *check.Run) check.Result {
+func (c *Invariants) checkWithQuorums(ctx context.Context, run *checkers.Run) checkers.Result {
 	result := c.check(ctx, run)
-	evidence := check.Find[*check.InvariantsEvidence](result)
+	evidence := checkers.Find[*checkers.InvariantsEvidence](result)
 	if !run.Traits.FlexibleQuorums || evidence == nil || len(run.Traces) == 0 {
 		return result
 	}
 	evidence.Report.Retain(func(i invariants.Invariant) bool { return !slices.Contains(countMajorities, i) })
 	result = judgeInvariants(evidence, ctx)
-	if result.Verdict == check.Valid {
+	if result.Verdict == checkers.Valid {
 		result.Summary += "; not checked with flexible quorums: " + listed(countMajorities)
 	}
 	return result
@@ -89,7 +89,7 @@ func (c *Invariants) checkWithQuorums(ctx context.Context, run *check.Run) check
 // countMajorities are the invariants that only a system with ordinary quorums has.
 var countMajorities = []invariants.Invariant{invariants.VoteQuorum, invariants.CommitRule, invariants.LinearizableReads}
 
-func (c *Invariants) check(ctx context.Context, run *check.Run) check.Result {
+func (c *Invariants) check(ctx context.Context, run *checkers.Run) checkers.Result {
 	if c.Evidence != nil {
 		return judgeInvariants(c.Evidence, ctx)
 	}
@@ -115,18 +115,18 @@ func (c *Invariants) check(ctx context.Context, run *check.Run) check.Result {
 // withoutDetectableBreaches returns a run in which damage that checksums must detect does not allow a node to restart
 // with less data. A sweep of simulations checks its events in that way, so the saved run of a seed must do the same.
 // Real runs keep the allowance, because the size of the last write before a kill is only estimated.
-func withoutDetectableDamage(run *check.Run) *check.Run {
+func withoutDetectableDamage(run *checkers.Run) *checkers.Run {
 	strict := *run
-	strict.Breaches = slices.DeleteFunc(slices.Clone(run.Breaches), func(b check.BrokenAssumption) bool {
+	strict.Breaches = slices.DeleteFunc(slices.Clone(run.Breaches), func(b checkers.BrokenAssumption) bool {
 		return run.Checksums && b.Detectable
 	})
 	return &strict
 }
 
 // checkStatuses checks the terms in the statuses of the nodes.
-func (c *Invariants) checkStatuses(run *check.Run) check.Result {
+func (c *Invariants) checkStatuses(run *checkers.Run) checkers.Result {
 	hasTerm := func(e histories.Event) bool { return e.Status != nil && e.Status.Term > 0 }
-	return judging.EachGroup(run, hasTerm, func(run *check.Run, _ *histories.Split, group string) check.Result {
+	return judging.EachGroup(run, hasTerm, func(run *checkers.Run, _ *histories.Split, group string) checkers.Result {
 		run = untilReplicasMove(run, group)
 		evidence := newInvariantsEvidence(run)
 		result := checkTerms(evidence, run, c.AppliedTerms)
@@ -142,8 +142,8 @@ func reusesStart(v invariants.Violation) bool {
 	return v.Invariant == invariants.Membership && len(v.Events) == 1 && v.Events[0].Kind == invariants.Boot
 }
 
-func newInvariantsEvidence(run *check.Run) *check.InvariantsEvidence {
-	evidence := &check.InvariantsEvidence{Nodes: slices.Sorted(maps.Keys(run.Traces))}
+func newInvariantsEvidence(run *checkers.Run) *checkers.InvariantsEvidence {
+	evidence := &checkers.InvariantsEvidence{Nodes: slices.Sorted(maps.Keys(run.Traces))}
 	for _, node := range run.Nodes {
 		if _, traced := run.Traces[node]; !traced {
 			evidence.Untraced = append(evidence.Untraced, node)
@@ -154,7 +154,7 @@ func newInvariantsEvidence(run *check.Run) *check.InvariantsEvidence {
 
 // tracePass is the result of reading all traces once.
 type tracePass struct {
-	evidence *check.InvariantsEvidence
+	evidence *checkers.InvariantsEvidence
 	ordered  bool
 	// ends has the end of each node's trace.
 	ends map[string]traceEnd
@@ -171,7 +171,7 @@ type traceEnd struct {
 
 // checkTraces checks the traces of a run; if ordered, in the order of their times. gaps has the nodes whose traces are
 // known to be incomplete, with the reason. Only the intact lines of these traces are read.
-func checkTraces(ctx context.Context, run *check.Run, ordered bool, gaps map[string]string) tracePass {
+func checkTraces(ctx context.Context, run *checkers.Run, ordered bool, gaps map[string]string) tracePass {
 	checker, evidence := invariants.New(invariants.Options{OneClock: ordered}), newInvariantsEvidence(run)
 	pass := tracePass{evidence, ordered, make(map[string]traceEnd)}
 	for _, broken := range run.Breaches {
@@ -180,7 +180,7 @@ func checkTraces(ctx context.Context, run *check.Run, ordered bool, gaps map[str
 	for _, node := range evidence.Untraced {
 		checker.Untraced(node)
 	}
-	cut := check.CutTraces(run)
+	cut := checkers.CutTraces(run)
 	maps.Copy(cut, gaps)
 	if invariants.IsTLA(ctx, run.Traces) {
 		for node, why := range cut {
@@ -228,7 +228,7 @@ func checkTraces(ctx context.Context, run *check.Run, ordered bool, gaps map[str
 
 // read calls yield with the events of a node, or only with those in the intact lines of its trace.
 func (p tracePass) read(
-	ctx context.Context, run *check.Run, node string, onlyIntact bool, yield func(invariants.Event),
+	ctx context.Context, run *checkers.Run, node string, onlyIntact bool, yield func(invariants.Event),
 ) error {
 	path := run.Traces[node]
 	file, err := tracefile.Open(ctx, path)
@@ -238,7 +238,7 @@ func (p tracePass) read(
 	defer func() { _ = file.Close() }() // The file is only read.
 	lines := io.Reader(file)
 	if onlyIntact {
-		lines = &lineLimit{file, check.IntactLines(run, path)}
+		lines = &lineLimit{file, checkers.IntactLines(run, path)}
 	}
 	type place struct {
 		node             string
@@ -264,7 +264,7 @@ func (p tracePass) read(
 }
 
 // nameMembers replaces the identities of members by their names, with the ID where a name has several.
-func nameMembers(e *check.InvariantsEvidence, owners map[string]string) {
+func nameMembers(e *checkers.InvariantsEvidence, owners map[string]string) {
 	called := make(map[string]int)
 	for _, owner := range owners {
 		called[owner]++
@@ -305,8 +305,8 @@ func nameMembers(e *check.InvariantsEvidence, owners map[string]string) {
 	}
 }
 
-func judgeInvariants(e *check.InvariantsEvidence, ctx context.Context) check.Result {
-	result := check.Result{Evidence: e}
+func judgeInvariants(e *checkers.InvariantsEvidence, ctx context.Context) checkers.Result {
+	result := checkers.Result{Evidence: e}
 	r := &e.Report
 	known := e.NotTested != nil // The list is already set if the statuses were checked.
 	for _, i := range invariants.All() {
@@ -320,19 +320,19 @@ func judgeInvariants(e *check.InvariantsEvidence, ctx context.Context) check.Res
 		first := slices.MinFunc(r.Violations, func(a, b invariants.Violation) int {
 			return cmp.Compare(timeOf(a), timeOf(b))
 		})
-		result.Verdict, result.Group = check.Invalid, first.Group
-		result.Summary = fmt.Sprintf("%s%s, %s: %s", check.InGroup(first.Group), first.Invariant, first.Name,
+		result.Verdict, result.Group = checkers.Invalid, first.Group
+		result.Summary = fmt.Sprintf("%s%s, %s: %s", checkers.InGroup(first.Group), first.Invariant, first.Name,
 			first.Explanation)
-		result.Summary += check.AndMore(len(r.Violations)-1+r.More, "violation")
+		result.Summary += checkers.AndMore(len(r.Violations)-1+r.More, "violation")
 	case ctx.Err() != nil:
-		result.Verdict, result.Summary = check.Unknown, "the check was interrupted"
+		result.Verdict, result.Summary = checkers.Unknown, "the check was interrupted"
 	case len(r.Incomplete) > 0 || len(e.Untraced) > 0:
-		result.Verdict = check.Unknown
+		result.Verdict = checkers.Unknown
 		result.Summary = "no violation, but incomplete traces: " + strings.Join(describeHoles(e), "; ")
 	case e.Events == 0:
-		result.Verdict, result.Summary = check.Unknown, "the traces are empty: nothing to check"
+		result.Verdict, result.Summary = checkers.Unknown, "the traces are empty: nothing to check"
 	default:
-		result.Verdict = check.Valid
+		result.Verdict = checkers.Valid
 		result.Summary = fmt.Sprintf("the checks of %d of Raft's invariants found no violation in %d events of %s",
 			len(r.Checks), e.Events, words.Plural(len(e.Nodes), "node"))
 		if len(e.NotTested) > 0 {
@@ -346,7 +346,7 @@ func judgeInvariants(e *check.InvariantsEvidence, ctx context.Context) check.Res
 }
 
 // describeHoles lists the missing parts of traces.
-func describeHoles(e *check.InvariantsEvidence) []string {
+func describeHoles(e *checkers.InvariantsEvidence) []string {
 	var list []string
 	for _, node := range slices.Sorted(maps.Keys(e.Report.Incomplete)) {
 		list = append(list, node+": "+e.Report.Incomplete[node])
@@ -361,6 +361,6 @@ func listed(list []invariants.Invariant) string {
 	return lists.Join(list, ", ", func(i invariants.Invariant) string { return fmt.Sprintf("%s (%s)", i, i.Name()) })
 }
 
-func describeDataLoss(b check.BrokenAssumption) string {
+func describeDataLoss(b checkers.BrokenAssumption) string {
 	return b.String() + " may have removed persisted data"
 }

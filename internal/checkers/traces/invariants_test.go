@@ -10,15 +10,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 )
 
 // protocol writes the trace of each node, whose lines are given without seq, time, inc and node.
-func protocol(t *testing.T, lines map[string][]string) *check.Run {
+func protocol(t *testing.T, lines map[string][]string) *checkers.Run {
 	t.Helper()
-	run := &check.Run{Nodes: []string{"n1", "n2"}, Traces: make(map[string]string)}
+	run := &checkers.Run{Nodes: []string{"n1", "n2"}, Traces: make(map[string]string)}
 	for node, list := range lines {
 		path := filepath.Join(t.TempDir(), "trace.jsonl")
 		var b strings.Builder
@@ -41,8 +42,8 @@ const (
 
 // A system without traces is held to what its nodes say when they are asked.
 func TestWithoutTracesStatusIsJudged(t *testing.T) {
-	polled := func(terms ...uint64) *check.Run {
-		run := &check.Run{Nodes: []string{"n1"}}
+	polled := func(terms ...uint64) *checkers.Run {
+		run := &checkers.Run{Nodes: []string{"n1"}}
 		for i, term := range terms {
 			run.History = append(run.History, histories.Event{
 				Time: time.Duration(i) * time.Second, Process: histories.Observer, F: "status", Node: "n1", Status: &histories.Status{Up: true, ID: 1, Term: term},
@@ -55,16 +56,16 @@ func TestWithoutTracesStatusIsJudged(t *testing.T) {
 	again := polled(3, 1)
 	again.History[1].Status.ID = 7 // it was removed, and joined anew
 	for name, c := range map[string]struct {
-		run     *check.Run
-		verdict check.Verdict
+		run     *checkers.Run
+		verdict checkers.Verdict
 		says    string
 	}{
-		"rising":     {polled(1, 2, 2, 5), check.Valid, "not checked: I2 (one vote a term)"},
-		"going back": {polled(3, 4, 2), check.Invalid, "I5"},
-		"starting":   {polled(3, 0, 3), check.Valid, "no term decreased"},
-		"wiped":      {wiped, check.Valid, "no term decreased"},
-		"another":    {again, check.Valid, "no term decreased"},
-		"silent":     {polled(), check.Valid, "report no term"},
+		"rising":     {polled(1, 2, 2, 5), checkers.Valid, "not checked: I2 (one vote a term)"},
+		"going back": {polled(3, 4, 2), checkers.Invalid, "I5"},
+		"starting":   {polled(3, 0, 3), checkers.Valid, "no term decreased"},
+		"wiped":      {wiped, checkers.Valid, "no term decreased"},
+		"another":    {again, checkers.Valid, "no term decreased"},
+		"silent":     {polled(), checkers.Valid, "report no term"},
 	} {
 		if r := (&Invariants{}).Check(context.Background(), c.run); r.Verdict != c.verdict || !strings.Contains(r.Summary, c.says) {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
@@ -77,14 +78,14 @@ func TestABrokenInvariantIsToldWithTheNodesNames(t *testing.T) {
 		"n1": {"n1#1 " + begins, "n1#1 " + takesOver}, "n2": {"n2#2 " + begins, "n2#2 " + takesOver},
 	})
 	result := (&Invariants{}).Check(context.Background(), run)
-	if result.Verdict != check.Invalid || !strings.Contains(result.Summary, "I1, election safety") || strings.Contains(result.Summary, "#") {
+	if result.Verdict != checkers.Invalid || !strings.Contains(result.Summary, "I1, election safety") || strings.Contains(result.Summary, "#") {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
 	data, err := json.Marshal(result)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var again check.Result
+	var again checkers.Result
 	if err := json.Unmarshal(data, &again); err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +96,7 @@ func TestABrokenInvariantIsToldWithTheNodesNames(t *testing.T) {
 
 func TestTracesThatKeepTheInvariantsAreValid(t *testing.T) {
 	run := protocol(t, map[string][]string{"n1": {"n1#1 " + begins}, "n2": {"n2#2 " + begins}})
-	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != check.Valid || len(check.Find[*check.InvariantsEvidence](result).NotTested) == 0 {
+	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != checkers.Valid || len(checkers.Find[*checkers.InvariantsEvidence](result).NotTested) == 0 {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
 }
@@ -109,7 +110,7 @@ func TestAMemberThatJoinsAnewIsAnotherOne(t *testing.T) {
 			fmt.Sprintf(`%s "ev":"voteSend","t":2,"to":"%s","granted":true`, id, candidate),
 		}
 	}
-	twice := func(second string) *check.Run {
+	twice := func(second string) *checkers.Run {
 		run := protocol(t, map[string][]string{"n1": {"n1#1 " + begins}, "n2": votes("n2#2", "n1#1")})
 		more := protocol(t, map[string][]string{"n2": votes(second, "n3#3")})
 		first, err := os.ReadFile(run.Traces["n2"])
@@ -129,10 +130,10 @@ func TestAMemberThatJoinsAnewIsAnotherOne(t *testing.T) {
 		}
 		return run
 	}
-	if result := (&Invariants{}).Check(context.Background(), twice("n2#7")); result.Verdict == check.Invalid {
+	if result := (&Invariants{}).Check(context.Background(), twice("n2#7")); result.Verdict == checkers.Invalid {
 		t.Errorf("another member under the same name: %s", result.Summary)
 	}
-	if result := (&Invariants{}).Check(context.Background(), twice("n2#2")); result.Verdict != check.Invalid || !strings.Contains(result.Summary, "n2") {
+	if result := (&Invariants{}).Check(context.Background(), twice("n2#2")); result.Verdict != checkers.Invalid || !strings.Contains(result.Summary, "n2") {
 		t.Errorf("the same member: %s: %s", result.Verdict, result.Summary)
 	}
 }
@@ -146,11 +147,11 @@ func TestAFaultThatEmptiesANodeLeavesItsTraceWhole(t *testing.T) {
 	if err := os.WriteFile(run.Traces["n2"], []byte(string(trace)+string(trace)), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != check.Unknown || !strings.Contains(result.Summary, "n2: incarnation 1, line 1 is out of order") {
+	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != checkers.Unknown || !strings.Contains(result.Summary, "n2: incarnation 1, line 1 is out of order") {
 		t.Errorf("without a fault: %s: %s", result.Verdict, result.Summary)
 	}
-	run.Breaches = []check.BrokenAssumption{{Node: "n2", Faults: "amnesia"}}
-	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != check.Valid || len(check.Find[*check.InvariantsEvidence](result).Report.Undecided) == 0 {
+	run.Breaches = []checkers.BrokenAssumption{{Node: "n2", Faults: "amnesia"}}
+	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != checkers.Valid || len(checkers.Find[*checkers.InvariantsEvidence](result).Report.Undecided) == 0 {
 		t.Errorf("with one: %s: %s", result.Verdict, result.Summary)
 	}
 }
@@ -168,14 +169,14 @@ func TestASimulatedNodeMayNotLoseDataToDamageThatItMustDetect(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		checksums, detectable bool
-		want                  check.Verdict
+		want                  checkers.Verdict
 	}{
-		"damage that must be detected": {true, true, check.Invalid},
-		"damage like a torn write":     {true, false, check.Valid},
-		"no checksums":                 {false, true, check.Valid},
+		"damage that must be detected": {true, true, checkers.Invalid},
+		"damage like a torn write":     {true, false, checkers.Valid},
+		"no checksums":                 {false, true, checkers.Valid},
 	} {
 		run.Checksums = c.checksums
-		run.Breaches = []check.BrokenAssumption{{Node: "n2", Faults: "file flip", Detectable: c.detectable}}
+		run.Breaches = []checkers.BrokenAssumption{{Node: "n2", Faults: "file flip", Detectable: c.detectable}}
 		if result := (&Invariants{OneClock: true}).Check(t.Context(), run); result.Verdict != c.want {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
 		}
@@ -184,10 +185,10 @@ func TestASimulatedNodeMayNotLoseDataToDamageThatItMustDetect(t *testing.T) {
 
 func TestTracesWithHolesAreNoProof(t *testing.T) {
 	run := protocol(t, map[string][]string{"n1": {"n1#1 " + begins}})
-	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != check.Unknown || !strings.Contains(result.Summary, "n2: no trace") {
+	if result := (&Invariants{}).Check(context.Background(), run); result.Verdict != checkers.Unknown || !strings.Contains(result.Summary, "n2: no trace") {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
-	if result := (&Invariants{}).Check(context.Background(), &check.Run{Nodes: []string{"n1"}}); result.Verdict != check.Valid || !strings.Contains(result.Summary, "not checked") {
+	if result := (&Invariants{}).Check(context.Background(), &checkers.Run{Nodes: []string{"n1"}}); result.Verdict != checkers.Valid || !strings.Contains(result.Summary, "not checked") {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
 }
@@ -204,13 +205,13 @@ func TestACutTraceProvesNothingMissing(t *testing.T) {
 		second     []string // the trace of n2
 		unfinished bool
 		events     []histories.Event
-		want       check.Verdict
+		want       checkers.Verdict
 	}{
-		"whole":                             {[]string{"n2#2 " + begins}, false, nil, check.Invalid},
-		"of a killed checker":               {[]string{"n2#2 " + begins}, true, nil, check.Unknown},
-		"of a lost host":                    {[]string{"n2#2 " + begins}, false, []histories.Event{lost}, check.Unknown},
-		"of a killed checker, two leaders":  {[]string{"n2#2 " + begins, again}, true, nil, check.Invalid},
-		"of a lost host, two leaders there": {[]string{"n2#2 " + begins, again}, false, []histories.Event{lost}, check.Invalid},
+		"whole":                             {[]string{"n2#2 " + begins}, false, nil, checkers.Invalid},
+		"of a killed checker":               {[]string{"n2#2 " + begins}, true, nil, checkers.Unknown},
+		"of a lost host":                    {[]string{"n2#2 " + begins}, false, []histories.Event{lost}, checkers.Unknown},
+		"of a killed checker, two leaders":  {[]string{"n2#2 " + begins, again}, true, nil, checkers.Invalid},
+		"of a lost host, two leaders there": {[]string{"n2#2 " + begins, again}, false, []histories.Event{lost}, checkers.Invalid},
 	} {
 		run := protocol(t, map[string][]string{"n1": votes, "n2": c.second})
 		run.Unfinished, run.History = c.unfinished, c.events

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
@@ -100,7 +100,7 @@ func (l *LiveTraces) readTrace(path string, at int64) (lines []byte, all bool) {
 }
 
 // Evidence checks the lines that were read last. The run must have all faults that began before.
-func (l *LiveTraces) Evidence(ctx context.Context, run *check.Run) (*check.InvariantsEvidence, error) {
+func (l *LiveTraces) Evidence(ctx context.Context, run *checkers.Run) (*checkers.InvariantsEvidence, error) {
 	for _, broken := range run.Breaches {
 		l.checker.DataLost(broken.Node, describeDataLoss(broken))
 	}
@@ -125,7 +125,7 @@ func (l *LiveTraces) Evidence(ctx context.Context, run *check.Run) (*check.Invar
 		*l = *NewLiveTraces()
 	}
 	l.unread = nil
-	evidence := &check.InvariantsEvidence{Nodes: slices.Sorted(maps.Keys(l.read)), Events: l.events}
+	evidence := &checkers.InvariantsEvidence{Nodes: slices.Sorted(maps.Keys(l.read)), Events: l.events}
 	if l.complete {
 		evidence.Report.Violations = l.checker.Checkpoint()
 		nameMembers(evidence, l.owners)
@@ -134,7 +134,7 @@ func (l *LiveTraces) Evidence(ctx context.Context, run *check.Run) (*check.Invar
 }
 
 // addInOrder checks the held events whose causes have been read. It reports whether their order is certain.
-func (l *LiveTraces) addInOrder(run *check.Run) bool {
+func (l *LiveTraces) addInOrder(run *checkers.Run) bool {
 	l.complete = l.complete && len(l.unread) == len(run.Nodes)
 	var due []iter.Seq[invariants.Event]
 	for _, node := range slices.Sorted(maps.Keys(l.held)) {

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
 // checkObserved checks the traces of [Invariants].Observed.
-func (c *Invariants) checkObserved(ctx context.Context, run *check.Run) check.Result {
+func (c *Invariants) checkObserved(ctx context.Context, run *checkers.Run) checkers.Result {
 	pass := checkTraces(ctx, run, false, nil)
 	evidence := pass.evidence
 	if len(run.Damaged) > 0 || run.HistoryCut {

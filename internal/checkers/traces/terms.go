@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 )
@@ -16,10 +16,10 @@ import (
 // checkTerms checks, for nodes without traces, that the reported term never decreases (I5): a node that lost its term
 // can vote twice in one. Role and term need not be of the same time for that. The checker one-leader-a-term checks
 // their leaders (I1).
-func checkTerms(e *check.InvariantsEvidence, run *check.Run, applied bool) check.Result {
+func checkTerms(e *checkers.InvariantsEvidence, run *checkers.Run, applied bool) checkers.Result {
 	if applied {
 		e.NotTested = invariants.All()
-		return check.Skipped(check.NeedTraces, "the system writes no traces, and its nodes report the term of the "+
+		return checkers.Skipped(checkers.NeedTraces, "the system writes no traces, and its nodes report the term of the "+
 			"last applied entry, which may decrease at a restart", e)
 	}
 	nodes := make(map[string]*reportedTerms)
@@ -51,7 +51,7 @@ func checkTerms(e *check.InvariantsEvidence, run *check.Run, applied bool) check
 			e.Report.Violations = append(e.Report.Violations, invariants.Violation{
 				Invariant: invariants.TermMonotone, Name: invariants.TermMonotone.Name(), Node: event.Node, At: event.Time,
 				Explanation: fmt.Sprintf("%s reported term %d at %s, and the lower term %d at %s.",
-					event.Node, before.term, check.Clock(before.at), event.Status.Term, check.Clock(event.Time)),
+					event.Node, before.term, checkers.Clock(before.at), event.Status.Term, checkers.Clock(event.Time)),
 			})
 		}
 	}
@@ -64,15 +64,15 @@ func checkTerms(e *check.InvariantsEvidence, run *check.Run, applied bool) check
 		return judgeInvariants(e, context.Background())
 	}
 	if e.Events == 0 {
-		return check.Skipped(check.NeedTraces, "the system writes no traces, and its nodes report no term "+
+		return checkers.Skipped(checkers.NeedTraces, "the system writes no traces, and its nodes report no term "+
 			"(one-leader-a-term checks other sources of leaders)", e)
 	}
 	judged := ""
 	if leads {
 		judged = "; one-leader-a-term checks the leaders (I1)"
 	}
-	return check.Result{
-		Verdict: check.Valid, Evidence: e, Needs: check.NeedTraces,
+	return checkers.Result{
+		Verdict: checkers.Valid, Evidence: e, Needs: checkers.NeedTraces,
 		Summary: fmt.Sprintf("the system writes no traces; in %d recorded statuses of the nodes no term decreased "+
 			"(I5)%s; not checked: %s", e.Events, judged, listed(e.NotTested)),
 	}
@@ -80,7 +80,7 @@ func checkTerms(e *check.InvariantsEvidence, run *check.Run, applied bool) check
 
 // blockedWrites returns the times in which a simulated kill-at waits for the last of several nodes. It blocks the disks
 // of the others meanwhile, whose processes still report the terms that they cannot store.
-func blockedWrites(run *check.Run) (blocked []windows.Step) {
+func blockedWrites(run *checkers.Run) (blocked []windows.Step) {
 	for _, step := range histories.FaultIntervals(run.History) {
 		waitsForOthers := run.Virtual && run.Faults.Of(step.Fault.Name).WaitsForWrite && len(step.Fault.Nodes) > 1
 		if !waitsForOthers || !step.Began() || len(step.Events) < 2 {
@@ -177,7 +177,7 @@ func (t *reportedTerms) forgetSince(since time.Duration) {
 
 // untilReplicasMove returns the run until a fault first changes the replicas of a group. A new replica begins with the
 // first term, and the polls need not notice that it has replaced another one on the same node.
-func untilReplicasMove(run *check.Run, group string) *check.Run {
+func untilReplicasMove(run *checkers.Run, group string) *checkers.Run {
 	end := slices.IndexFunc(run.History, func(e histories.Event) bool {
 		return e.Fault != nil && e.Fault.Group == histories.GroupName(group) && run.Faults[e.Fault.Name].MovesReplicas
 	})

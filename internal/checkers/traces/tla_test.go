@@ -7,14 +7,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 )
 
 func TestLeadersAreReadFromTLATraces(t *testing.T) {
 	const line = `{"event":{"name":"BecomeLeader","nid":"%d","state":{"term":%d},"role":"StateLeader","conf":[[],[]]}}`
-	for want, terms := range map[check.Verdict][]int{check.Valid: {2, 3}, check.Invalid: {2, 2}} {
-		run := &check.Run{Nodes: []string{"n1", "n2"}, Traces: make(map[string]string)}
+	for want, terms := range map[checkers.Verdict][]int{checkers.Valid: {2, 3}, checkers.Invalid: {2, 2}} {
+		run := &checkers.Run{Nodes: []string{"n1", "n2"}, Traces: make(map[string]string)}
 		for i, node := range run.Nodes {
 			run.Traces[node] = filepath.Join(t.TempDir(), "trace.jsonl")
 			if err := os.WriteFile(run.Traces[node], fmt.Appendf(nil, line+"\n", i+1, terms[i]), 0o644); err != nil {

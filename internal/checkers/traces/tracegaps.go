@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
@@ -20,7 +20,7 @@ import (
 // in doubt.
 
 // withoutGaps returns the evidence with only those violations that do not depend on missing or damaged lines.
-func withoutGaps(ctx context.Context, run *check.Run, first tracePass) *check.InvariantsEvidence {
+func withoutGaps(ctx context.Context, run *checkers.Run, first tracePass) *checkers.InvariantsEvidence {
 	gaps := first.gaps(run)
 	if len(gaps) == 0 && !run.HistoryCut {
 		return first.evidence
@@ -54,7 +54,7 @@ func withoutGaps(ctx context.Context, run *check.Run, first tracePass) *check.In
 }
 
 // gaps returns the nodes whose traces may lack an event that one of the violations needs, with the reason.
-func (p tracePass) gaps(run *check.Run) map[string]string {
+func (p tracePass) gaps(run *checkers.Run) map[string]string {
 	var latest int64
 	for _, v := range p.evidence.Report.Violations {
 		latest = max(latest, timeOf(v))
@@ -67,7 +67,7 @@ func (p tracePass) gaps(run *check.Run) map[string]string {
 		running := e.Final && e.Type == histories.OK || e.State != nil
 		if end, traced := p.ends[e.Node]; running && traced && end.last < latest {
 			gaps[e.Node] = fmt.Sprintf("trace %s:%d is the last event, at %s, but the node still answered at %s",
-				run.Traces[e.Node], end.events, check.Clock(time.Unix(0, end.last).Sub(run.Started)), check.Clock(e.Time))
+				run.Traces[e.Node], end.events, checkers.Clock(time.Unix(0, end.last).Sub(run.Started)), checkers.Clock(e.Time))
 		}
 	}
 	for node, path := range run.Traces {

@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
 )
 
 func TestOnlyAViolationBeforeTheFirstGapCounts(t *testing.T) {
 	// edited replaces the last line of n1's trace, its commit.
-	edited := func(run *check.Run, by func(commit string) string) *check.Run {
+	edited := func(run *checkers.Run, by func(commit string) string) *checkers.Run {
 		text, err := os.ReadFile(run.Traces["n1"])
 		if err != nil {
 			t.Fatal(err)
@@ -28,16 +28,16 @@ func TestOnlyAViolationBeforeTheFirstGapCounts(t *testing.T) {
 		return run
 	}
 	changed := timed(t, 20, 10)
-	changed.Damaged = map[string]check.Damage{changed.Traces["n1"]: {IntactLines: 2, Why: "trace.jsonl has changed"}}
+	changed.Damaged = map[string]checkers.Damage{changed.Traces["n1"]: {IntactLines: 2, Why: "trace.jsonl has changed"}}
 	for name, c := range map[string]struct {
-		run  *check.Run
-		want check.Verdict
+		run  *checkers.Run
+		want checkers.Verdict
 		says string
 	}{
-		"an unreadable line":        {edited(timed(t, 10, 20), func(s string) string { return "garbage\n" + s }), check.Unknown, "trace.jsonl:3"},
-		"a trace that ends early":   {edited(timed(t, 10, 20), func(string) string { return "" }), check.Unknown, "trace.jsonl:2 is the last event"},
-		"a changed line":            {changed, check.Unknown, "has changed"},
-		"garbage after a violation": {edited(timed(t, 20, 10), func(s string) string { return s + "garbage\n" + s }), check.Invalid, tooEarly},
+		"an unreadable line":        {edited(timed(t, 10, 20), func(s string) string { return "garbage\n" + s }), checkers.Unknown, "trace.jsonl:3"},
+		"a trace that ends early":   {edited(timed(t, 10, 20), func(string) string { return "" }), checkers.Unknown, "trace.jsonl:2 is the last event"},
+		"a changed line":            {changed, checkers.Unknown, "has changed"},
+		"garbage after a violation": {edited(timed(t, 20, 10), func(s string) string { return s + "garbage\n" + s }), checkers.Invalid, tooEarly},
 	} {
 		if r := (&Invariants{OneClock: true}).Check(t.Context(), c.run); r.Verdict != c.want || !strings.Contains(r.Summary, c.says) {
 			t.Errorf("%s: %s: %s", name, r.Verdict, r.Summary)
@@ -57,14 +57,14 @@ func TestAStartWithAUsedNumberIsAViolationOnlyInAnIntactSimulation(t *testing.T)
 		t.Fatal(err)
 	}
 	run.Nodes = run.Nodes[:1]
-	if r := (&Invariants{OneClock: true}).Check(t.Context(), run); r.Verdict != check.Invalid {
+	if r := (&Invariants{OneClock: true}).Check(t.Context(), run); r.Verdict != checkers.Invalid {
 		t.Errorf("simulated: %s: %s", r.Verdict, r.Summary)
 	}
-	if r := (&Invariants{SharedClock: true}).Check(t.Context(), run); r.Verdict != check.Unknown {
+	if r := (&Invariants{SharedClock: true}).Check(t.Context(), run); r.Verdict != checkers.Unknown {
 		t.Errorf("real: %s: %s", r.Verdict, r.Summary)
 	}
-	run.Damaged = map[string]check.Damage{run.Traces["n1"]: {IntactLines: 2, Why: "trace.jsonl has changed"}}
-	if r := (&Invariants{OneClock: true}).Check(t.Context(), run); r.Verdict != check.Unknown {
+	run.Damaged = map[string]checkers.Damage{run.Traces["n1"]: {IntactLines: 2, Why: "trace.jsonl has changed"}}
+	if r := (&Invariants{OneClock: true}).Check(t.Context(), run); r.Verdict != checkers.Unknown {
 		t.Errorf("damaged: %s: %s", r.Verdict, r.Summary)
 	}
 }
@@ -72,7 +72,7 @@ func TestAStartWithAUsedNumberIsAViolationOnlyInAnIntactSimulation(t *testing.T)
 func TestAnUnreadableLogDoesNotHideThePanicOfAnotherNode(t *testing.T) {
 	run := checktest.Logged(t, "panic: bug")
 	run.Logs["n0"] = filepath.Join(t.TempDir(), "gone.log")
-	if r := new(processes.Logs).Check(t.Context(), run); r.Verdict != check.Invalid {
+	if r := new(processes.Logs).Check(t.Context(), run); r.Verdict != checkers.Invalid {
 		t.Errorf("%s: %s", r.Verdict, r.Summary)
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/checkers/check"
+	"github.com/capsize-raft/capsize/checkers"
 )
 
 // timed writes the traces of two nodes: n1 commits entry 1 at one time, and n2 follows at another.
-func timed(t *testing.T, commits, follows int64) *check.Run {
+func timed(t *testing.T, commits, follows int64) *checkers.Run {
 	t.Helper()
-	run := &check.Run{Nodes: []string{"n1", "n2"}, Traces: make(map[string]string)}
+	run := &checkers.Run{Nodes: []string{"n1", "n2"}, Traces: make(map[string]string)}
 	for i, role := range []string{"bootstrap", "follower"} {
 		var text strings.Builder
 		for seq, line := range []string{
@@ -36,7 +36,7 @@ func timed(t *testing.T, commits, follows int64) *check.Run {
 const tooEarly = "no leader had committed"
 
 // withGap skips a line number before the commit of n1.
-func withGap(t *testing.T, run *check.Run) *check.Run {
+func withGap(t *testing.T, run *checkers.Run) *checkers.Run {
 	t.Helper()
 	text, err := os.ReadFile(run.Traces["n1"])
 	if err == nil {
@@ -51,9 +51,9 @@ func withGap(t *testing.T, run *check.Run) *check.Run {
 func TestASharedClockOrdersOnlyCompleteTraces(t *testing.T) {
 	untraced, wiped := timed(t, 20, 10), timed(t, 20, 10)
 	delete(untraced.Traces, "n1")
-	wiped.Breaches = []check.BrokenAssumption{{Node: "n1"}}
+	wiped.Breaches = []checkers.BrokenAssumption{{Node: "n1"}}
 	for name, c := range map[string]struct {
-		run           *check.Run
+		run           *checkers.Run
 		shared, fires bool
 	}{
 		"effect before cause": {timed(t, 20, 10), true, true},
@@ -81,7 +81,7 @@ func TestTheLiveCheckHoldsEventsAfterTheStartOfItsRound(t *testing.T) {
 	}
 }
 
-func firesLive(t *testing.T, run *check.Run, steady bool) (fires bool) {
+func firesLive(t *testing.T, run *checkers.Run, steady bool) (fires bool) {
 	t.Helper()
 	live := NewOrderedLiveTraces(func() bool { return steady })
 	for range 3 {

@@ -3,8 +3,8 @@ package windows
 import (
 	"testing"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 func TestAFaultDisturbsTheDiskIfItSaysSoOrAlwaysDid(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAFaultDisturbsTheDiskIfItSaysSoOrAlwaysDid(t *testing.T) {
 		{"new", histories.FaultEffects{"new": {SlowsStorage: true}}, false},
 		{"new", nil, false},
 	} {
-		effect := EffectOnStops(&check.Run{Faults: c.effects}, &histories.Fault{Name: c.fault})
+		effect := EffectOnStops(&checkers.Run{Faults: c.effects}, &histories.Fault{Name: c.fault})
 		if effect.DisturbsDisk != c.want {
 			t.Errorf("%s with the effects %v: DisturbsDisk is %t, want %t", c.fault, c.effects, effect.DisturbsDisk, c.want)
 		}

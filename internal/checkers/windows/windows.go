@@ -9,8 +9,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/check"
 )
 
 // Moment is a time of a run. Events with the same time are ordered by their position in the history.
@@ -71,7 +71,7 @@ type Step struct {
 
 // Steps returns a window for each step that began and each of its nodes. The exits, which may be nil, tell where
 // healing has started another process.
-func Steps(run *check.Run, faults []histories.FaultInterval, exits []check.Finding) (windows []Step) {
+func Steps(run *checkers.Run, faults []histories.FaultInterval, exits []checkers.Finding) (windows []Step) {
 	for _, step := range faults {
 		if !step.Began() {
 			continue
@@ -90,7 +90,7 @@ func Steps(run *check.Run, faults []histories.FaultInterval, exits []check.Findi
 }
 
 // InjectsErrors reports whether a fault makes calls of a process fail, and leaves nothing behind when it is healed.
-func InjectsErrors(run *check.Run, f *histories.Fault) bool {
+func InjectsErrors(run *checkers.Run, f *histories.Fault) bool {
 	return f.MayEnd && f.Beyond == "" && run.Faults.Of(f.Name).Process != histories.ProcessEnded
 }
 
@@ -105,7 +105,7 @@ var releasedEffects = histories.FaultEffects{
 }
 
 // EffectOnStops returns the effect of a fault, for deciding in which ways a process may stop under it.
-func EffectOnStops(run *check.Run, f *histories.Fault) histories.FaultEffect {
+func EffectOnStops(run *checkers.Run, f *histories.Fault) histories.FaultEffect {
 	effect := run.Faults.Of(f.Name)
 	released := releasedEffects[f.Name]
 	effect.DisturbsDisk = effect.DisturbsDisk || released.DisturbsDisk
@@ -116,7 +116,7 @@ func EffectOnStops(run *check.Run, f *histories.Fault) histories.FaultEffect {
 
 // endAtRestart excludes the process that healing has started. A step counts as healed only when its node serves, so a
 // node that cannot start with a working disk would otherwise prolong its own excuse.
-func (w *Step) endAtRestart(run *check.Run, step histories.FaultInterval, exits []check.Finding) {
+func (w *Step) endAtRestart(run *checkers.Run, step histories.FaultInterval, exits []checkers.Finding) {
 	stuck := step.First(histories.Stuck)
 	stalled := stuck.Happened() && stuck.Fault.Stalled
 	if stuck.Happened() && !stalled {
@@ -160,7 +160,7 @@ const undoTimeout = 30 * time.Second
 // Older histories end a failed injection with Missed, and do not record that it was undone next. Undoing restarted a
 // process that had exited, whereas nothing restarts one that crashed afterwards. So such a step includes a later exit
 // only if the node soon answered again.
-func endOfStep(run *check.Run, step histories.FaultInterval, node string) Moment {
+func endOfStep(run *checkers.Run, step histories.FaultInterval, node string) Moment {
 	if len(step.Events) != 2 || step.Events[1].Fault.Phase != histories.Missed {
 		return MomentOfPhase(step.First(histories.Healed))
 	}
@@ -176,7 +176,7 @@ func endOfStep(run *check.Run, step histories.FaultInterval, node string) Moment
 		answers := isUp || e.Type == histories.OK
 		switch {
 		case e.Node != node:
-		case check.IsExit(e):
+		case checkers.IsExit(e):
 			exited = true
 		case exited && answers:
 			return MomentOf(events, i)
@@ -194,7 +194,7 @@ type Join struct {
 
 // Joins returns the windows of all nodes. Joining can take longer than the step which removed the node, so a
 // window ends only when its node answers.
-func Joins(run *check.Run) (list []Join) {
+func Joins(run *checkers.Run) (list []Join) {
 	// open has the index of each node's open window.
 	open := make(map[string]int)
 	// active has the step that may still restart each node.
@@ -215,7 +215,7 @@ func Joins(run *check.Run) (list []Join) {
 					delete(active, node)
 				}
 			}
-		case e.Status == nil || check.IsExit(e):
+		case e.Status == nil || checkers.IsExit(e):
 		case !e.Status.Up:
 			begin(e.Node, active[e.Node], i)
 		default:
@@ -235,7 +235,7 @@ func WasGivenUp(step histories.FaultInterval) bool {
 }
 
 // Of returns the moments between which the finding happened.
-func Of(f *check.Finding) Window {
+func Of(f *checkers.Finding) Window {
 	w := Window{From: Moment{f.From, -1}, To: Moment{f.To, StillOpen.Position}}
 	if f.Position > 0 {
 		w.To.Position = f.Position

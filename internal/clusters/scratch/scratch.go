@@ -25,10 +25,6 @@ const (
 	// suffix marks the names of directories that have a lock.
 	suffix = ".held"
 
-	// unlockedFor is the age at which an entry without a lock, which an earlier version created,
-	// counts as abandoned.
-	unlockedFor = 24 * time.Hour
-
 	tries       = 10
 	removeLimit = 2 * time.Second // for the children of a killed process to end
 	removeEvery = 20 * time.Millisecond
@@ -109,8 +105,7 @@ func remove(path string) error {
 	}
 }
 
-// Clean removes the unused directories in parent whose names begin with prefix, and returns their
-// paths. It removes entries without a lock, which earlier versions created, after a day.
+// Clean removes the unused directories in parent whose names begin with prefix, and returns their paths.
 func Clean(parent, prefix string) (removed []string, err error) {
 	entries, err := os.ReadDir(parent)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -118,11 +113,11 @@ func Clean(parent, prefix string) (removed []string, err error) {
 	}
 	var problems []error
 	for _, entry := range entries {
-		if !strings.HasPrefix(entry.Name(), prefix) {
+		if !strings.HasPrefix(entry.Name(), prefix) || !strings.HasSuffix(entry.Name(), suffix) {
 			continue
 		}
 		path := filepath.Join(parent, entry.Name())
-		gone, err := discard(path, entry)
+		gone, err := discard(path)
 		if err != nil {
 			problems = append(problems, fmt.Errorf("remove %s: %w", path, err))
 		} else if gone {
@@ -132,14 +127,7 @@ func Clean(parent, prefix string) (removed []string, err error) {
 	return removed, errors.Join(append(problems, err)...)
 }
 
-func discard(path string, entry fs.DirEntry) (bool, error) {
-	if !strings.HasSuffix(path, suffix) {
-		info, err := entry.Info()
-		if err != nil || time.Since(info.ModTime()) < unlockedFor {
-			return false, nil // it is gone, or may be in use
-		}
-		return true, os.RemoveAll(path)
-	}
+func discard(path string) (bool, error) {
 	file, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

@@ -76,7 +76,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 		return nil, harness.StatusFailed, err
 	}
 	for i := range c.result.Systems {
-		c.result.Systems[i].Measures = reports.Measure(c.measured[i]...)
+		c.result.Systems[i].Measures = rundir.Measure(c.measured[i]...)
 	}
 	c.result.Table = c.result.Rows()
 	return c.result, c.worst, nil
@@ -181,7 +181,7 @@ func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harne
 	}
 	// If the harness has failed, the figures say nothing about the system.
 	if plan.Workload == c.workloads()[0] && judgement.Status != harness.StatusFailed {
-		run.Measures = new(reports.Measure(judgement.Results))
+		run.Measures = new(rundir.Measure(judgement.Results))
 		c.measured[i] = append(c.measured[i], judgement.Results)
 		if facts, err := rundir.LoadFacts(rundir.Directory(report.Dir)); err == nil && facts.Alarm != nil {
 			c.result.Notes = append(c.result.Notes, fmt.Sprintf("the run of %s with the seed %d was stopped at its "+

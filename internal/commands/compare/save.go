@@ -7,14 +7,13 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // Save writes comparison.json, comparison.html and summary.md to a new directory, and returns the path of the page.
 func Save(runs string, c *reports.Comparison) (string, error) {
-	dir, err := harness.NewTimeDirectory(runs, "comparison", time.Now())
+	dir, err := rundir.NewTimeDirectory(runs, "comparison", time.Now())
 	if err != nil {
 		return "", err
 	}

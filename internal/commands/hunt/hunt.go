@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/search"
 )
 
 // Found is the result of a hunt.
@@ -29,37 +30,19 @@ type Found struct {
 // by is not empty, only the checkers that it names count. The budget includes starting clusters and
 // judging.
 func For(ctx context.Context, plan harness.Plan, budget time.Duration, by []string, out io.Writer) (Found, error) {
-	return Search{Plans: []harness.Plan{plan}, Budget: budget, By: by}.Run(ctx, out)
-}
-
-// Search is [For] with several plans.
-//
-// Deprecated: use [Blind], which draws a different plan for each run.
-type Search struct {
-	Plans  []harness.Plan // run in turn; the number of earlier runs is added to the seed
-	Budget time.Duration
-	Once   bool // end after the last plan
-	By     []string
-}
-
-// Run runs the search, and writes the progress of its runs to out.
-//
-// Deprecated: use [Blind].
-func (s Search) Run(ctx context.Context, out io.Writer) (Found, error) {
 	var found Found
 	start := time.Now()
-	for ctx.Err() == nil && (found.Runs == 0 || time.Since(start) < s.Budget) && !(s.Once && found.Runs == len(s.Plans)) {
-		plan := s.Plans[found.Runs%len(s.Plans)]
-		plan.Seed += uint64(found.Runs)
-		found.Runs++
+	for ctx.Err() == nil && (found.Runs == 0 || time.Since(start) < budget) {
 		judgement, report, err := harness.Run(ctx, plan, out, false)
+		plan.Seed++
+		found.Runs++
 		if err != nil {
 			return found, err
 		}
 		found.Took, found.Dir, found.Status, found.Headline = time.Since(start), report.Dir,
 			judgement.Status, judgement.Headline
 		for _, result := range judgement.Results {
-			if result.EffectiveVerdict() == checkers.Invalid && (len(s.By) == 0 || slices.Contains(s.By, result.Checker)) {
+			if result.EffectiveVerdict() == checkers.Invalid && (len(by) == 0 || slices.Contains(by, result.Checker)) {
 				found.Detected, found.By, found.Headline, found.Title = true, result.Checker, result.Summary, judgement.Title
 				return found, nil
 			}
@@ -67,6 +50,26 @@ func (s Search) Run(ctx context.Context, out io.Writer) (Found, error) {
 		if found.Status != harness.StatusValid {
 			found.Undecided++
 		}
+	}
+	return found, ctx.Err()
+}
+
+// Blind is [search.Run] for a known bug: it returns the first violation, and how long it took to find it.
+func Blind(ctx context.Context, e search.Options) (Found, error) {
+	result, err := search.Run(ctx, e)
+	if err != nil {
+		return Found{}, err
+	}
+	found := Found{
+		Headline: result.Headline, Took: result.Spent, Runs: result.Tests, Undecided: result.Tests - result.Decided,
+		Dir: result.Latest, Status: harness.Status(result.Status),
+	}
+	if len(result.Failures) > 0 {
+		first := result.Failures[0]
+		found.Detected = true
+		found.By = first.Checker
+		found.Took = first.After
+		found.Title, found.Headline = first.Title, first.Headline
 	}
 	return found, ctx.Err()
 }

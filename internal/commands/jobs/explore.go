@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -167,7 +168,7 @@ func (r *Results) adoptFailure(p *part, f *reports.Failure) error {
 		return err
 	}
 	dir := harness.Directory(smallest.Dir)
-	facts, err := harness.LoadFacts(dir)
+	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		return err
 	}
@@ -187,11 +188,11 @@ func (r *Results) adopt(p *part, inPod string) (*reports.Run, error) {
 		return run, nil
 	}
 	name, stamp := path.Base(path.Dir(inPod)), path.Base(inPod)
-	started, err := harness.DirectoryTime(stamp)
+	started, err := rundir.DirectoryTime(stamp)
 	if err != nil || !filepath.IsLocal(name) || !filepath.IsLocal(stamp) {
 		return nil, fmt.Errorf("a worker names %.200q as a run", inPod)
 	}
-	dir, err := harness.NewTimeDirectory(r.runs, name, started)
+	dir, err := rundir.NewTimeDirectory(r.runs, name, started)
 	if err != nil {
 		return nil, err
 	}

@@ -188,7 +188,7 @@ func (r *Results) relocatePlan(dir harness.Directory) error {
 }
 
 func (r *Results) relocateFacts(dir harness.Directory) error {
-	facts, err := harness.LoadFacts(dir)
+	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		return err
 	}

@@ -15,6 +15,10 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -24,7 +28,7 @@ import (
 // CAPSIZE_SEED is the first seed. CAPSIZE_MUTANT_RUNS names a directory that keeps the runs for the next measurement.
 func TestLikelyCausesNameTheLayerOfEachMutant(t *testing.T) {
 	testenv.Nightly(t)
-	root, err := harness.SourceRoot()
+	root, err := build.SourceRoot()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +95,7 @@ func saveFailures(t *testing.T, built *builds, m *Mutant, seed uint64, runs stri
 		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != int(harness.StatusInvalid) {
 			t.Fatalf("%s: seed %d is invalid in a sweep, but not by itself: %v\n%s", m.Name, found.Seed, err, out)
 		}
-		if saved := savedFailures(t, runs); m.Visible != clients || withoutTraces(t.Context(), saved[len(saved)-1]) != nil {
+		if saved := savedFailures(t, runs); m.Visible != toClients || withoutTraces(t.Context(), saved[len(saved)-1]) != nil {
 			return
 		}
 	}
@@ -125,9 +129,9 @@ func withoutTraces(ctx context.Context, r *reports.Run) *reports.Run {
 		}
 		return false
 	})
-	blind.Results = append(blind.Results, checkers.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: r.History, Faults: r.Faults},
-		[]checkers.Checker{&checkers.Leaders{}, &checkers.Invariants{}})...)
-	if checkers.Overall(blind.Results) != checkers.Invalid {
+	blind.Results = append(blind.Results, judging.JudgeAll(ctx, &checkers.Run{Nodes: r.Nodes, History: r.History, Faults: r.Faults},
+		[]checkers.Checker{&consensus.Leaders{}, &traces.Invariants{}})...)
+	if judging.Overall(blind.Results) != checkers.Invalid {
 		return nil
 	}
 	return &blind

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
@@ -55,7 +56,7 @@ var needsMoreSeeds = map[string]bool{
 
 // buildFieldMutants builds the correct node, and the mutants that were written from public bug reports.
 func buildFieldMutants(t *testing.T) *builds {
-	root, err := harness.SourceRoot()
+	root, err := build.SourceRoot()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
 // selector is the environment variable that selects the mutant of a program with several.
-const selector = reports.MutantVariable
+const selector = self.MutantVariable
 
 // combination is a source tree with several mutants, so that one build serves all of them. Each changed function
 // exists once for each mutant, and the selected one is called. A change that cannot be selected at run time, such as

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -28,7 +28,7 @@ func Save(runs string, table *reports.Power) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir, err := harness.NewTimeDirectory(runs, historyDir, time.Now())
+	dir, err := rundir.NewTimeDirectory(runs, historyDir, time.Now())
 	if err != nil {
 		return "", err
 	}
@@ -40,11 +40,11 @@ func Save(runs string, table *reports.Power) (string, error) {
 	if err := reports.WritePowerHTML(&page, table, earlier); err != nil {
 		return "", fmt.Errorf("render the table: %w", err)
 	}
-	if err := harness.WriteFile(filepath.Join(dir, tableFile), append(data, '\n')); err != nil {
+	if err := rundir.WriteFile(filepath.Join(dir, tableFile), append(data, '\n')); err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, pageFile)
-	return path, harness.WriteFile(path, page.Bytes())
+	return path, rundir.WriteFile(path, page.Bytes())
 }
 
 // history returns the latest tables, the oldest first.

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/search/subject"
 )
 
 // Hunt is the result of searching for one mutant.
@@ -34,13 +35,13 @@ func (m Mutant) Hunt(
 	if plan.NodeBinary, err = m.Build(ctx, root, dir); err != nil {
 		return Hunt{Mutant: m}, err
 	}
-	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, By: m.CaughtBy, Out: out})
+	found, err := m.search(ctx, search.Options{Plan: plan, Budget: budget, By: m.CaughtBy, Out: out})
 	return Hunt{m, found}, err
 }
 
 // search is checker explore with the workload and the faults of the mutant, if it names any. The values of the plan
 // that are not the default stay too.
-func (m *Mutant) search(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
+func (m *Mutant) search(ctx context.Context, e search.Options) (hunt.Found, error) {
 	if m.Workload != "" {
 		e.Plan.Workload, e.Plan.Nemesis, e.Plan.Schedule = m.Workload, m.Nemesis, m.Schedule
 		if e.Plan.Groups == 0 && e.Plan.SystemFile == "" {
@@ -49,7 +50,7 @@ func (m *Mutant) search(ctx context.Context, e hunt.Exploration) (hunt.Found, er
 		if m.needsLimits() {
 			e.Plan.ProbeFaults = []string{faultspec.ProbeLimits}
 		}
-		e.IsSet = search.ChangedKeys(e.Plan).With(plankey.Workload, plankey.Nemesis).HasNamed
+		e.IsSet = subject.ChangedKeys(e.Plan).With(plankey.Workload, plankey.Nemesis).HasNamed
 	}
 	e.Plan.Name = "mutant-" + m.Name
 	return hunt.Blind(ctx, e)

@@ -54,8 +54,8 @@ func read(path string) (Mutant, error) {
 	if err != nil {
 		return mutant, fmt.Errorf("load mutant %s: %w", path, err)
 	}
-	mutant.Visible = cmp.Or(mutant.Visible, clients)
-	if visible := []string{clients, traces, states}; !slices.Contains(visible, mutant.Visible) {
+	mutant.Visible = cmp.Or(mutant.Visible, toClients)
+	if visible := []string{toClients, toTraces, toStates}; !slices.Contains(visible, mutant.Visible) {
 		return mutant, fmt.Errorf("load mutant %s: Visible-to: %q: want one of %s", path, mutant.Visible,
 			strings.Join(visible, ", "))
 	}

@@ -20,12 +20,14 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// clients, traces and states are what a mutant can be visible to.
-const clients, traces, states = "clients", "traces", "states"
+// toClients, toTraces and toStates are what a mutant can be visible to.
+const toClients, toTraces, toStates = "clients", "traces", "states"
 
 // Power measures what the checkers detect. Unlike [Mutant.Hunt] it counts the first violation, whichever checker finds
 // it.
@@ -52,7 +54,7 @@ type Power struct {
 // Run builds the mutants and tests each of them. If ctx ends, the table has those that were tested until then.
 func (p *Power) Run(ctx context.Context) (*reports.Power, error) {
 	result := &reports.Power{
-		Started: time.Now(), Capsize: harness.Version(), Seeds: p.Seeds, Blind: p.Blind, BlackBox: p.BlackBox,
+		Started: time.Now(), Capsize: self.Version(), Seeds: p.Seeds, Blind: p.Blind, BlackBox: p.BlackBox,
 	}
 	if p.Plan != nil {
 		return result, p.huntAll(ctx, result)
@@ -197,7 +199,7 @@ func (m *Mutant) arguments(seed uint64) []string {
 
 // command returns the command line that repeats a simulation.
 func (b *builds) command(m *Mutant, seed uint64) string {
-	words := append([]string{environment(m.Name), reports.ShellWord(b.checker(m.Name))}, m.arguments(seed)...)
+	words := append([]string{environment(m.Name), words.Shell(b.checker(m.Name))}, m.arguments(seed)...)
 	return strings.Join(words, " ")
 }
 

@@ -82,7 +82,7 @@ func TestAMutantOfTheServerAloneIsNotSimulated(t *testing.T) {
 }
 
 func TestABlackBoxIsSearchedForAMutantOfTheTracesOnlyIfItIsNamed(t *testing.T) {
-	row := &reports.Mutant{Visible: traces}
+	row := &reports.Mutant{Visible: toTraces}
 	if (&Power{BlackBox: true}).searchesForReal(row) || (&Power{Named: true}).searchesForReal(row) {
 		t.Error("real runs search for a mutant that clients are not known to see")
 	}

@@ -15,8 +15,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 )
 
 // nodeSource are the directories with the source of the node. A patch changes no other files.
@@ -70,12 +70,12 @@ func (m *Mutant) Build(ctx context.Context, root, dir string) (string, error) {
 		return "", err
 	}
 	program := filepath.Join(dir, "raftnode")
-	return program, build(ctx, root, files, program)
+	return program, buildWith(ctx, root, files, program)
 }
 
-// build builds programs of Capsize, each named after its directory in cmd, with some files of the source replaced.
+// buildWith builds programs of Capsize, each named after its directory in cmd, with some files of the source replaced.
 // The source itself is not changed, so unchanged packages come from Go's cache.
-func build(ctx context.Context, root string, files map[string][]byte, programs ...string) error {
+func buildWith(ctx context.Context, root string, files map[string][]byte, programs ...string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return fmt.Errorf("build the mutants: %w", err)
@@ -103,7 +103,7 @@ func build(ctx context.Context, root string, files map[string][]byte, programs .
 		if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
 			return fmt.Errorf("build the mutants: %w", err)
 		}
-		if _, err := harness.BuildProgram(ctx, root, filepath.Base(program), program, "-overlay="+list); err != nil {
+		if _, err := build.Command(ctx, root, filepath.Base(program), program, "-overlay="+list); err != nil {
 			return err
 		}
 	}
@@ -164,7 +164,7 @@ func buildAll(ctx context.Context, corpus []Mutant, root, dir string, nodes bool
 		if nodes {
 			programs = append(programs, filepath.Join(dir, one.mutants[0], "raftnode"))
 		}
-		err := build(ctx, root, one.files, programs...)
+		err := buildWith(ctx, root, one.files, programs...)
 		if err == nil && nodes {
 			err = os.WriteFile(filepath.Join(dir, one.mutants[0], "raftnode.yaml"), blackBox, 0o644)
 		}

@@ -11,7 +11,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -48,7 +51,7 @@ func (p *Power) runAll(ctx context.Context, built *builds, result *reports.Power
 
 // searchesForReal reports whether real runs test a mutant or a correct variant.
 func (p *Power) searchesForReal(row *reports.Mutant) bool {
-	return row.Problem == "" && (row.Correct || row.RealOnly || row.Visible == clients || p.BlackBox && p.Named)
+	return row.Problem == "" && (row.Correct || row.RealOnly || row.Visible == toClients || p.BlackBox && p.Named)
 }
 
 // correctBudget limits the real runs of a correct variant, which never end early.
@@ -70,7 +73,7 @@ func (p *Power) search(ctx context.Context, built *builds, m *Mutant, out io.Wri
 	if m.Correct != "" {
 		budget = min(budget, correctBudget)
 	}
-	found, err := m.search(ctx, hunt.Exploration{Plan: plan, Budget: budget, Parallel: min(p.Parallel, 1), Out: out})
+	found, err := m.search(ctx, search.Options{Plan: plan, Budget: budget, Parallel: min(p.Parallel, 1), Out: out})
 	return detectionOf(found), err
 }
 
@@ -99,6 +102,6 @@ func detectionOf(found hunt.Found) reports.Detection {
 	return reports.Detection{
 		Checker: found.By, Finding: found.Headline, Seeds: uint64(found.Runs), Undecided: uint64(found.Undecided),
 		Seconds: found.Took.Seconds(),
-		Repeat:  reports.Program() + " run --config " + reports.ShellWord(harness.Directory(found.Dir).Plan()),
+		Repeat:  self.Command() + " run --config " + words.Shell(harness.Directory(found.Dir).Plan()),
 	}
 }

@@ -14,7 +14,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -66,7 +67,7 @@ func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 			all++
 			plan.Runs = filepath.Join(dir, "runs", name)
 			plan.Settings = []string{"mutant=" + name}
-			search, err := hunt.Explore(t.Context(), hunt.Exploration{Plan: plan, Budget: 2 * time.Minute, Shrink: 30 * time.Second})
+			search, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: 2 * time.Minute, Shrink: 30 * time.Second})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -110,7 +111,7 @@ const correct = "correct"
 // writeBlackBox writes a module with the node and all mutants of a directory, and returns its system file. The setting
 // mutant selects that of [faultyNode].
 func writeBlackBox(t *testing.T, mutants, dir string) (systemFile string) {
-	root, rootErr := harness.SourceRoot()
+	root, rootErr := build.SourceRoot()
 	corpus, corpusErr := Load(mutants, nil)
 	if err := errors.Join(rootErr, corpusErr); err != nil {
 		t.Fatal(err)

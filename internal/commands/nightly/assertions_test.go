@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -30,7 +31,7 @@ func TestAssertionsThatNoRunReachedAreListed(t *testing.T) {
 				}
 				first = false
 				return result, errors.Join(err,
-					harness.Facts{ID: result.ID, Started: result.Started, Nodes: []string{"n1"}}.Save(made),
+					rundir.Facts{ID: result.ID, Started: result.Started, Nodes: []string{"n1"}}.Save(made),
 					os.MkdirAll(made.Node("n1"), 0o700),
 					os.WriteFile(filepath.Join(made.Node("n1"), "assertions.jsonl"), []byte(output), 0o600))
 			}

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/commands/store"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -91,7 +92,7 @@ func (k *cleaner) isRun(path, id string) bool {
 			return false
 		}
 	}
-	run, err := harness.LoadFacts(harness.Directory(k.at(path)))
+	run, err := rundir.LoadFacts(harness.Directory(k.at(path)))
 	return err == nil && run.ID == id
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -79,7 +80,7 @@ func TestTheTotalSizeIsLimitedWithoutTouchingOtherFiles(t *testing.T) {
 
 		// Another run in the same directory, one without a record, and one behind a link.
 		theirs := harness.Directory(filepath.Join(w.runs, second.Tests[0].Run.Path))
-		if err := (harness.Facts{ID: "theirs"}).Save(theirs); err != nil {
+		if err := (rundir.Facts{ID: "theirs"}).Save(theirs); err != nil {
 			t.Fatal(err)
 		}
 		outside := t.TempDir()
@@ -109,7 +110,7 @@ func TestNoPathInARecordLeadsOutOfTheStore(t *testing.T) {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := (harness.Facts{ID: "id"}).Save(harness.Directory(dir)); err != nil {
+		if err := (rundir.Facts{ID: "id"}).Save(harness.Directory(dir)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -159,7 +160,7 @@ func TestTheSizeOfAllRunsIsLimited(t *testing.T) {
 			t.Fatal(err)
 		}
 		started := time.Now().Add(-age)
-		if err := (harness.Facts{ID: name, Started: started, Ended: started}).Save(dir); err != nil {
+		if err := (rundir.Facts{ID: name, Started: started, Ended: started}).Save(dir); err != nil {
 			t.Fatal(err)
 		}
 		digest := fmt.Sprintf(`{"id":%q,"name":%q,"verdict":%q,"started":%q}`, name, name, verdict, started.Format(time.RFC3339))

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -69,11 +70,11 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 		return night, "", err
 	}
 	addPast(night, earlier)
-	dir, err := harness.NewTimeDirectory(runs, nightsDir, night.Started)
+	dir, err := rundir.NewTimeDirectory(runs, nightsDir, night.Started)
 	if err != nil {
 		return night, "", err
 	}
-	night.Job = reports.JobOf(os.Getenv, dir)
+	night.Job = rundir.JobOf(os.Getenv, dir)
 	for i := range night.Tests {
 		for _, run := range runsOf(&night.Tests[i]) {
 			if night.Job.Files != "" && run.Path != "" { // the artifacts of a part expire earlier

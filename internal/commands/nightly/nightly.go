@@ -16,8 +16,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -170,7 +172,7 @@ func open(ctx context.Context, o Options) (*job, error) {
 		return nil, err
 	}
 	if !o.Resume {
-		if j.dir, err = harness.NewTimeDirectory(o.Runs, nightsDir, j.started); err != nil {
+		if j.dir, err = rundir.NewTimeDirectory(o.Runs, nightsDir, j.started); err != nil {
 			return nil, err
 		}
 		j.record = &reports.Night{Started: j.started, Command: o.Command}
@@ -178,12 +180,12 @@ func open(ctx context.Context, o Options) (*job, error) {
 	j.release = harness.Directory(j.dir).Lock()
 	r := j.record
 	r.Runs, r.Matrix, r.Only, r.Seed, r.Budget = asGiven, o.Matrix.path, j.Only, j.Seed, o.Matrix.Budget
-	r.Machine, r.Capsize, r.LeftOut, r.Ended, r.Notes = describeMachine(), harness.Version(), leftOut, time.Time{}, nil
+	r.Machine, r.Capsize, r.LeftOut, r.Ended, r.Notes = describeMachine(), self.Version(), leftOut, time.Time{}, nil
 	if searched := o.Matrix.searched; searched != nil {
 		r.Notes = searched.notes()
 	}
 	r.Shard = o.Matrix.Shard.String()
-	r.Job = reports.JobOf(os.Getenv, j.dir)
+	r.Job = rundir.JobOf(os.Getenv, j.dir)
 	r.Format = recordFormat
 	r.PullRequest = targetBranch() != ""
 	if r.Parallel, j.why = parallelism(tests); o.Parallel > 0 {

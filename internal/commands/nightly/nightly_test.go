@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -63,7 +64,7 @@ func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, e
 	if verdict == "nothing" {
 		return reports.NightRun{}, errors.New("no port is free")
 	}
-	dir, err := harness.NewTimeDirectory(plan.Runs, plan.Name, began)
+	dir, err := rundir.NewTimeDirectory(plan.Runs, plan.Name, began)
 	if err != nil {
 		return reports.NightRun{}, err
 	}
@@ -77,7 +78,7 @@ func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, e
 	if plan.Nemesis[0] == "maintenance" { // our node has none
 		effective = nil
 	}
-	err = harness.Facts{ID: id, Started: began}.Save(harness.Directory(dir))
+	err = rundir.Facts{ID: id, Started: began}.Save(harness.Directory(dir))
 	return reports.NightRun{Path: plan.Name + "/" + filepath.Base(dir),
 		ID: id, Name: plan.Name, Started: began, Seed: plan.Seed, Verdict: verdict, By: []string{"linearizability"}, Faults: effective, PerSec: 1000}, err
 }

@@ -107,7 +107,7 @@ func (o *oracle) failureOf(bug *plantedBug) *recurrence.Identity {
 
 // search stands for checker explore. Like that, it keeps only the first run of each kind of failure.
 func (o *oracle) search(_ context.Context, _ string, order searchOrder) (*reports.Exploration, error) {
-	dir, err := harness.NewTimeDirectory(o.runs, rundir.SearchesName, time.Now())
+	dir, err := rundir.NewTimeDirectory(o.runs, rundir.SearchesName, time.Now())
 	e := &reports.Exploration{Dir: dir, Verdict: "valid", Rotation: order.after.Next()}
 	record := func(seed uint64, shown *recurrence.Identity) {
 		e.Tests++

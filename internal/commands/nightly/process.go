@@ -123,7 +123,7 @@ func (c call) writeFiles(command, dir string) (flags []string, err error) {
 	case "explore":
 		rotation := filepath.Join(dir, "rotation.json")
 		keys, err := encodeKeys(c.plan, c.keys)
-		err = errors.Join(err, harness.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
+		err = errors.Join(err, rundir.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
 		return []string{"--config", config, "--after", rotation, "--json"}, err
 	}
 	return []string{"--json"}, nil

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/trends"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -111,7 +110,7 @@ func write(dir string, r *reports.Night) error {
 		files[name] = b.Bytes()
 	}
 	for name, data := range files {
-		if err := harness.WriteFile(filepath.Join(dir, name), data); err != nil {
+		if err := rundir.WriteFile(filepath.Join(dir, name), data); err != nil {
 			return err
 		}
 	}
@@ -181,11 +180,11 @@ func before(nights []storedNight, name string) []reports.Outcome {
 var measured = []struct {
 	what   string
 	better trends.Better
-	of     func(*reports.Digest) float64
+	of     func(*rundir.Digest) float64
 }{
-	{"operations per second", trends.More, func(d *reports.Digest) float64 { return d.PerSec }},
+	{"operations per second", trends.More, func(d *rundir.Digest) float64 { return d.PerSec }},
 	{
-		"time to recover from a lost leader", trends.Less, func(d *reports.Digest) float64 {
+		"time to recover from a lost leader", trends.Less, func(d *rundir.Digest) float64 {
 			return d.LeaderLoss.Median.Seconds()
 		},
 	},
@@ -235,7 +234,7 @@ func compare(r *reports.Night, nights []storedNight) {
 }
 
 // samples returns the measurements of valid runs. Others may have ended early.
-func samples(n *reports.Night, of func(*reports.Digest) float64) []trends.Sample {
+func samples(n *reports.Night, of func(*rundir.Digest) float64) []trends.Sample {
 	var list []trends.Sample
 	for i := range n.Tests {
 		if t := &n.Tests[i]; t.Outcome == reports.Valid && t.Run != nil {

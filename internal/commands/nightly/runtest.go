@@ -198,7 +198,7 @@ func (j *job) runPlan(ctx context.Context, plan harness.Plan) reports.NightRun {
 	}
 	run, err := j.Run(context.WithValue(ctx, newIDKey{}, newID), plan)
 	if err != nil {
-		run.Digest = reports.Digest{
+		run.Digest = rundir.Digest{
 			ID: run.ID, Name: plan.Name, Started: started, Ended: time.Now(), Seed: plan.Seed,
 			Verdict: harness.StatusFailed.String(), Headline: err.Error(),
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
@@ -80,7 +81,7 @@ func loadRun(dir harness.Directory) *reports.NightRun {
 	if err != nil {
 		return nil
 	}
-	digest.Measures = reports.Measures{} // tests of different nights cannot be compared
+	digest.Measures = rundir.Measures{} // tests of different nights cannot be compared
 	path := filepath.Base(filepath.Dir(string(dir))) + "/" + filepath.Base(string(dir))
 	return &reports.NightRun{Path: path, Digest: digest}
 }
@@ -155,7 +156,7 @@ func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Direc
 	}
 	if test.Schedule != "" {
 		plan.Schedule = dir.Schedule()
-		if err := harness.WriteFile(plan.Schedule, []byte(test.Schedule)); err != nil {
+		if err := rundir.WriteFile(plan.Schedule, []byte(test.Schedule)); err != nil {
 			return plan, err
 		}
 	}

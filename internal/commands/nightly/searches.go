@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
@@ -15,7 +14,7 @@ import (
 
 // isSearch reports whether a path of a record has the form explore/<time>.
 func isSearch(dir string) bool {
-	_, err := harness.DirectoryTime(path.Base(dir))
+	_, err := rundir.DirectoryTime(path.Base(dir))
 	return err == nil && dir == rundir.SearchesName+"/"+path.Base(dir)
 }
 
@@ -50,7 +49,7 @@ func (p *part) copySearch(runs, search string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dir, err := harness.NewTimeDirectory(runs, rundir.SearchesName, e.Started)
+	dir, err := rundir.NewTimeDirectory(runs, rundir.SearchesName, e.Started)
 	if err != nil {
 		return "", err
 	}

@@ -24,7 +24,7 @@ func (w *world) searched(matrix string, change ...func(*Options)) *reports.Night
 	report := harness.Directory(filepath.Join(w.runs, test.Run.Path)).Report()
 	e := &reports.Exploration{Started: n.Started, Failures: []reports.Failure{{First: report, Report: report}}}
 	var err error
-	e.Dir, err = harness.NewTimeDirectory(w.runs, rundir.SearchesName, n.Started)
+	e.Dir, err = rundir.NewTimeDirectory(w.runs, rundir.SearchesName, n.Started)
 	test.Search = rundir.SearchesName + "/" + filepath.Base(e.Dir)
 	if err := errors.Join(err, publish.SearchPage(e), write(dir, n)); err != nil {
 		w.t.Fatal(err)

@@ -93,12 +93,12 @@ func (b *buggy) commit() string {
 }
 
 func (b *buggy) writeRun(plan harness.Plan, verdict string) harness.Directory {
-	path, err := harness.NewTimeDirectory(plan.Runs, plan.Name, time.Now())
+	path, err := rundir.NewTimeDirectory(plan.Runs, plan.Name, time.Now())
 	dir := harness.Directory(path)
-	digest := reports.Digest{Name: plan.Name, Seed: plan.Seed, Verdict: verdict, Faults: map[string]int{"kill": 1}}
+	digest := rundir.Digest{Name: plan.Name, Seed: plan.Seed, Verdict: verdict, Faults: map[string]int{"kill": 1}}
 	faults := checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.FaultsEvidence{ByName: digest.Faults}}
 	plan.Nemesis = []string{"none"} // so that it needs no schedule
-	b.must(errors.Join(err, plan.Save(dir.Plan()), rundir.SaveDigest(dir, digest), rundir.WriteJSON(dir.Facts(), harness.Facts{}),
+	b.must(errors.Join(err, plan.Save(dir.Plan()), rundir.SaveDigest(dir, digest), rundir.WriteJSON(dir.Facts(), rundir.Facts{}),
 		os.WriteFile(dir.History(), nil, 0o644),
 		rundir.WriteJSON(dir.Verdict(), rundir.Judgement{Verdict: verdict, Results: []checkers.Result{faults}})))
 	return dir
@@ -111,7 +111,7 @@ func (b *buggy) run(_ context.Context, plan harness.Plan) (reports.NightRun, err
 
 func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*reports.Exploration, error) {
 	b.orders = append(b.orders, order)
-	dir, err := harness.NewTimeDirectory(b.runs, rundir.SearchesName, time.Now())
+	dir, err := rundir.NewTimeDirectory(b.runs, rundir.SearchesName, time.Now())
 	b.must(err)
 	e := &reports.Exploration{Dir: dir, Verdict: "valid", Tests: 100, Decided: 100, Rotation: order.after.Next()}
 	fail := func(kind string, seed uint64, tests int) {
@@ -450,7 +450,7 @@ func TestAFailureSurvivesAConcurrentNightAndAKilledOne(t *testing.T) {
 				night.Tests[0].Outcome = reports.NotRun
 				night.Tests[0].Failures[0].State = reports.FailureUndecided
 			}
-			later, err := harness.NewTimeDirectory(b.runs, nightsDir, night.Started)
+			later, err := rundir.NewTimeDirectory(b.runs, nightsDir, night.Started)
 			b.must(errors.Join(err, writeRecord(later, &night)))
 			b.night("1 failure: 1 still there.")
 		})

@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/commands/corpus"
 	"github.com/capsize-raft/capsize/internal/commands/hunt"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
@@ -134,7 +135,7 @@ func (c Case) Hunt(ctx context.Context, runs string, out io.Writer) (hunt.Found,
 // Explore searches for the bug as checker simulate does, or as checker explore does if the system cannot run in virtual
 // time. Of the plan it keeps only what selects and configures the system, and its cluster; of the options it replaces
 // the plan, except for its seed and directory, and what counts as a violation.
-func (c Case) Explore(ctx context.Context, e hunt.Exploration) (hunt.Found, error) {
+func (c Case) Explore(ctx context.Context, e search.Options) (hunt.Found, error) {
 	plan := harness.DefaultPlan()
 	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
 	plan.System, plan.SystemVersion, plan.SystemFile = c.Plan.System, c.Plan.SystemVersion, c.Plan.SystemFile

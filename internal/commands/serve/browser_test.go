@@ -19,7 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/browser"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/reports/site"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // shown serves a directory and returns the address of its pages.
@@ -127,7 +127,7 @@ func TestARunIsWatchedUntilItsVerdict(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	root := t.TempDir()
-	digest := reports.Digest{ID: "1", Name: "etcd-register", Started: time.Now().Add(-time.Minute), System: "etcd", Workload: "register"}
+	digest := rundir.Digest{ID: "1", Name: "etcd-register", Started: time.Now().Add(-time.Minute), System: "etcd", Workload: "register"}
 	path := writeRun(t, root, digest)
 	dir := harness.Directory(filepath.Join(root, path))
 	held, err := os.Open(string(dir)) // as the checker does that carries it out
@@ -199,7 +199,7 @@ func TestTheServerStopsDuringADownload(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
 	root := t.TempDir()
-	path := writeRun(t, root, reports.Digest{ID: "1", Name: "demo", Started: time.Now(), Verdict: "valid"})
+	path := writeRun(t, root, rundir.Digest{ID: "1", Name: "demo", Started: time.Now(), Verdict: "valid"})
 	write(t, filepath.Join(root, path, "big.log"), strings.Repeat("0123456789abcdef", 4<<20))
 	url := shown(t, root) // whose end is waited for
 	reader, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))

@@ -18,8 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
-	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/internal/reports/site"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -305,7 +305,7 @@ func readLines(file io.Reader, page *site.Lines, first int) error {
 		}
 		size += len(text)
 		page.Lines = append(page.Lines, site.Line{
-			Number: number, Text: excerpt.Plain(strings.TrimSuffix(string(text), "\r")), Cut: length - len(text),
+			Number: number, Text: words.Uncoloured(strings.TrimSuffix(string(text), "\r")), Cut: length - len(text),
 		})
 		if !more {
 			return nil

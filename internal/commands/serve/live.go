@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/reports/live"
 	"github.com/capsize-raft/capsize/internal/reports/site"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 const (
@@ -167,7 +168,7 @@ func (w *watch) refresh() {
 		return
 	}
 	inProgress := w.dir.InProgress()
-	if facts, err := harness.LoadFacts(w.dir); err == nil && !facts.Ended.IsZero() {
+	if facts, err := rundir.LoadFacts(w.dir); err == nil && !facts.Ended.IsZero() {
 		w.state.Judging, w.state.Since = inProgress, facts.Ended.Sub(facts.Started)
 	}
 	if inProgress {

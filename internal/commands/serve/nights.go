@@ -60,7 +60,7 @@ func (s *Server) searchResults() []site.Run {
 			for _, search := range t.SearchDirs() {
 				isOfNight[search] = true
 			}
-			digest := reports.Digest{Name: t.Name, Started: night.Started, Verdict: string(t.Outcome), Headline: t.Why}
+			digest := rundir.Digest{Name: t.Name, Started: night.Started, Verdict: string(t.Outcome), Headline: t.Why}
 			if t.Outcome == reports.Foreseen || t.HasOpenFailure() {
 				digest.Verdict = string(reports.Invalid)
 				digest.Headline = night.Headline()
@@ -79,7 +79,7 @@ func (s *Server) searchResults() []site.Run {
 		if search.InProgress && search.Verdict != string(reports.Invalid) || strings.HasSuffix(search.Name, reports.Again) {
 			continue // it has no verdict yet, or belongs to a night
 		}
-		digest := reports.Digest{Name: search.Name, Started: page.Made, Verdict: search.Verdict, Headline: search.Headline}
+		digest := rundir.Digest{Name: search.Name, Started: page.Made, Verdict: search.Verdict, Headline: search.Headline}
 		results = append(results, site.Run{Digest: digest, Path: page.Path, IsSearch: true})
 	}
 	slices.SortStableFunc(results, func(a, b site.Run) int { return b.Started.Compare(a.Started) })

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestAReportLinksToItsRunTheRunBeforeAndTheList(t *testing.T) {
 	root, before, get := serving(t)
-	run := writeRun(t, root, reports.Digest{ID: "2", Name: "demo", Started: time.Date(2026, 12, 2, 1, 0, 0, 0, time.UTC), Verdict: "invalid"})
+	run := writeRun(t, root, rundir.Digest{ID: "2", Name: "demo", Started: time.Date(2026, 12, 2, 1, 0, 0, 0, time.UTC), Verdict: "invalid"})
 	file := "<body>" + strings.Repeat("long ", 100_000)
 	write(t, filepath.Join(root, run, "report.html"), file)
 	answer := get("/runs/"+run+"/report.html", "Accept", byBrowser)
@@ -31,7 +31,7 @@ func TestAReportLinksToItsRunTheRunBeforeAndTheList(t *testing.T) {
 
 func TestARunAfterAFullDiskIsListedWithTheCommandThatJudgesIt(t *testing.T) {
 	root, whole, get := serving(t)
-	run := writeRun(t, root, reports.Digest{Name: "full", Started: time.Now()})
+	run := writeRun(t, root, rundir.Digest{Name: "full", Started: time.Now()})
 	write(t, filepath.Join(root, run, "digest.json"), "")
 	for _, path := range []string{"/", "/runs/" + run + "/"} {
 		page := get(path).Body.String()

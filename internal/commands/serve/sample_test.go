@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // sampleRuns makes a directory with so many runs: 25 tests, night after night. Some are steady, some are flaky,
@@ -26,7 +26,7 @@ func sampleRuns(t testing.TB, root string, runs int) {
 	for i := range runs {
 		night, which := i/25, i%25
 		started := first.AddDate(0, 0, night).Add(time.Duration(which) * 3 * time.Minute)
-		d := reports.Digest{
+		d := rundir.Digest{
 			ID: fmt.Sprintf("1217-%06d-8e7b7e", i), Started: started, Ended: started.Add(92*time.Second + time.Duration(random.IntN(9e9))),
 			System: systems[which%5], Cluster: "local", Nodes: 5, Workload: workloads[which/5], Nemesis: []string{"partition", "pause", "kill"},
 			Seed: uint64(random.Uint32()), Capsize: "78f329ab89c2", Verdict: "valid", OK: 7000 + random.IntN(1000),
@@ -48,13 +48,13 @@ func sampleRuns(t testing.TB, root string, runs int) {
 			recovery *= 4
 		}
 		d.Served, d.PerSec, d.P50, d.P99 = 0.9, 500+100*random.Float64(), 7*time.Millisecond, time.Duration(40+random.IntN(12))*time.Millisecond
-		d.LeaderLoss = reports.Recoveries{Times: []time.Duration{recovery * 2 / 3, recovery, recovery * 5 / 4}, Median: recovery, Most: recovery * 5 / 4}
+		d.LeaderLoss = rundir.Recoveries{Times: []time.Duration{recovery * 2 / 3, recovery, recovery * 5 / 4}, Median: recovery, Most: recovery * 5 / 4}
 		writeRun(t, root, d)
 	}
 }
 
 // writeRun makes the directory of a run and returns its path below the root.
-func writeRun(t testing.TB, root string, d reports.Digest) string {
+func writeRun(t testing.TB, root string, d rundir.Digest) string {
 	t.Helper()
 	path := d.Name + "/" + d.Started.UTC().Format("20060102T150405Z")
 	dir := harness.Directory(filepath.Join(root, filepath.FromSlash(path)))

@@ -23,10 +23,11 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/store"
 	"github.com/capsize-raft/capsize/internal/reports/site"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Server serves the pages of one directory.
@@ -159,7 +160,7 @@ func (s *Server) runs(w http.ResponseWriter) ([]site.Run, bool) {
 	for i, run := range all {
 		runs[i] = site.Run{Digest: run.Digest, Path: run.Path, GoesOn: run.InProgress}
 		if !run.InProgress && (run.Verdict == "" || run.Damaged) {
-			runs[i].Judge = reports.Program() + " check " + reports.ShellWord(string(s.store.Directory(run.Path)))
+			runs[i].Judge = self.Command() + " check " + words.Shell(string(s.store.Directory(run.Path)))
 		}
 	}
 	return runs, true

@@ -22,14 +22,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // serving is a server over a directory with one run, which is named demo.
 func serving(t *testing.T) (root, run string, get func(path string, header ...string) *httptest.ResponseRecorder) {
 	t.Helper()
 	root = t.TempDir()
-	run = writeRun(t, root, reports.Digest{ID: "1", Name: "demo", Started: time.Date(2026, 12, 1, 1, 0, 0, 0, time.UTC), Verdict: "valid", Headline: "All is well."})
+	run = writeRun(t, root, rundir.Digest{ID: "1", Name: "demo", Started: time.Date(2026, 12, 1, 1, 0, 0, 0, time.UTC), Verdict: "valid", Headline: "All is well."})
 	server, err := New(root)
 	if err != nil {
 		t.Fatal(err)
@@ -243,7 +243,7 @@ func TestAnArchiveHasTheFilesOfARun(t *testing.T) {
 
 func TestPagesLeadToEachOther(t *testing.T) {
 	root, run, get := serving(t)
-	other := writeRun(t, root, reports.Digest{ID: "2", Name: "demo", Started: time.Date(2026, 12, 2, 1, 0, 0, 0, time.UTC), Verdict: "invalid", Headline: "It broke."})
+	other := writeRun(t, root, rundir.Digest{ID: "2", Name: "demo", Started: time.Date(2026, 12, 2, 1, 0, 0, 0, time.UTC), Verdict: "invalid", Headline: "It broke."})
 	write(t, filepath.Join(root, "nightly", "20261203T010000Z", "index.html"), "<h1>A night</h1>")
 	write(t, filepath.Join(root, "explore", "20261206T010000Z", "index.html"), "<h1>A search</h1>")
 	write(t, filepath.Join(root, "explore", "20261206T010000Z", "explore.json"),
@@ -280,7 +280,7 @@ func TestPagesLeadToEachOther(t *testing.T) {
 func TestNoLinkIsBroken(t *testing.T) {
 	root, _, get := serving(t)
 	for night, name := range []string{"we<i>rd ?x=1&y#z%41 \"'", "we<i>rd ?x=1&y#z%41 \"'", "..%2f"} {
-		path := writeRun(t, root, reports.Digest{ID: "3", Name: name, Started: time.Date(2026, 12, 3+night, 1, 0, 0, 0, time.UTC), Verdict: "invalid", Headline: "It broke."})
+		path := writeRun(t, root, rundir.Digest{ID: "3", Name: name, Started: time.Date(2026, 12, 3+night, 1, 0, 0, 0, time.UTC), Verdict: "invalid", Headline: "It broke."})
 		write(t, filepath.Join(root, path, "nodes", "n?1#", "100%.log"), "a line\nanother\n")
 	}
 	links := regexp.MustCompile(`(?:href|src|data-from)="([^"]*)"`)
@@ -405,7 +405,7 @@ func pause(b *testing.B, yes bool) {
 }
 
 func TestThePageOfARunHasTheCommandThatRepeatsIt(t *testing.T) {
-	for want, facts := range map[string]harness.Facts{
+	for want, facts := range map[string]rundir.Facts{
 		" run --config ": {}, " simulate --config ": {Virtual: true}, "go test -run X": {Virtual: true, Command: "go test -run X"},
 	} {
 		root, run, get := serving(t)

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Run is one run of a store.
 type Run struct {
-	reports.Digest
+	rundir.Digest
 	Path       string // relative to the store, with slashes: <name>/<time>
 	InProgress bool
 }
@@ -31,7 +31,7 @@ type Store struct {
 }
 
 type cached struct {
-	digest  reports.Digest
+	digest  rundir.Digest
 	changed time.Time // of its file
 }
 
@@ -103,7 +103,7 @@ func (s *Store) Pages(name, file string, limit int) []Page {
 		if !at.IsDir() || err != nil {
 			continue
 		}
-		made, err := harness.DirectoryTime(at.Name())
+		made, err := rundir.DirectoryTime(at.Name())
 		if err != nil {
 			made = info.ModTime()
 		}

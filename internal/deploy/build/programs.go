@@ -38,8 +38,7 @@ func Find(name, asked string) (Program, error) {
 // programs may have another one called agent.
 func isOurs(path, name string) bool {
 	info, err := buildinfo.ReadFile(path)
-	// the path of earlier releases
-	return err == nil && isExecutable(path) && (info.Path == self.Module+"/cmd/"+name || info.Path == "capsize/cmd/"+name)
+	return err == nil && isExecutable(path) && info.Path == self.Module+"/cmd/"+name
 }
 
 // isExecutable reports whether path is a regular file that can be executed.

@@ -92,9 +92,6 @@ func Temporary() (removed []string, err error) {
 		{filepath.Join(cache, "bisect"), build.DirPrefix},
 		{os.TempDir(), TemporaryRunPrefix}, {os.TempDir(), "capsize-mutant-"}, {os.TempDir(), "capsize-nightly-"},
 		{os.TempDir(), TracesPrefix}, {os.TempDir(), "capsize-volume-"}, {os.TempDir(), build.PinnedPrefix},
-		// Build directories of earlier versions.
-		{filepath.Join(cache, "bin"), "raftnode-"}, {filepath.Join(cache, "bin"), "agent-"},
-		{filepath.Join(cache, "bin"), "maelstrom-bridge-"},
 	} {
 		gone, err := scratch.Clean(dir.parent, dir.prefix)
 		removed, problems = append(removed, gone...), append(problems, err)

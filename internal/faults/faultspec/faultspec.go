@@ -87,26 +87,52 @@ type ClockShift struct {
 	Rate float64 `json:"rate"`
 }
 
-// These constants name the operations and effects of a [Rule], the modes of a power failure, and the kinds of damage to
-// files. Packages disk and agent document each of them.
+// These are the operations that a [Rule] can be on.
 const (
-	OnRead         = "read"
-	OnWrite        = "write"
-	OnFsync        = "fsync"
-	OnCreate       = "create"
-	EffectError    = "error"
-	EffectLose     = "lose"
-	EffectTorn     = "torn"
-	EffectShort    = "short"
-	EffectFlip     = "flip"
-	EffectDelay    = "delay"
-	EffectStall    = "stall"
-	PowerAll       = "all"
-	PowerPrefix    = "prefix"
-	PowerPages     = "pages"
-	DamageFlip     = "flip"
+	OnRead  = "read"
+	OnWrite = "write"
+	OnFsync = "fsync"
+	// OnCreate also covers every other change of names.
+	OnCreate = "create"
+)
+
+// These are the effects of a [Rule].
+const (
+	// EffectError lets the operation fail with Errno, and changes nothing.
+	EffectError = "error"
+	// EffectLose lets an fsync fail. The content that it should have saved never becomes durable, although later fsyncs
+	// succeed and save the sizes and names.
+	EffectLose = "lose"
+	// EffectTorn lets a write leave a prefix that ends at a sector, and fail with EIO.
+	EffectTorn = "torn"
+	// EffectShort lets a write take only a part of its bytes, and return their number.
+	EffectShort = "short"
+	// EffectFlip changes one bit of what a read returns.
+	EffectFlip = "flip"
+	// EffectDelay makes the operation take Delay longer, and as long as Rate demands.
+	EffectDelay = "delay"
+	// EffectStall lets the operation wait until the fault is healed.
+	EffectStall = "stall"
+)
+
+// The mode of a power failure decides what becomes of the writes that were not synced.
+const (
+	// PowerAll discards all of them.
+	PowerAll = "all"
+	// PowerPrefix keeps a random prefix of the writes to each file, and tears the last one at a sector.
+	PowerPrefix = "prefix"
+	// PowerPages keeps or discards each page of 4 KiB on its own.
+	PowerPages = "pages"
+)
+
+// These are the kinds of damage to files that a schedule can name.
+const (
+	// DamageFlip changes one bit of one file.
+	DamageFlip = "flip"
+	// DamageTruncate removes the end of one file.
 	DamageTruncate = "truncate"
-	DamageSwap     = "swap"
+	// DamageSwap replaces all files with an earlier copy.
+	DamageSwap = "swap"
 )
 
 // Rule describes one fault of a disk. It lets the first After matching operations pass, and then fires on each further

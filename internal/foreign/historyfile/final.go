@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
@@ -142,7 +143,7 @@ func (p *possiblyFinal) Check(ctx context.Context, run *checkers.Run) checkers.R
 	marked := *run
 	marked.History = slices.Clone(run.History)
 	setFinal(marked.History, p.reads, true)
-	for _, result := range checkers.JudgeAll(ctx, &marked, p.checkers) {
+	for _, result := range judging.JudgeAll(ctx, &marked, p.checkers) {
 		if result.Verdict == checkers.Invalid {
 			p.history.addDoubt(doubts.UncertainMeaning, p.Name(),
 				"the final reads are not marked with :final?, so that read may have come too early")

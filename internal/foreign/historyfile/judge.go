@@ -13,7 +13,13 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/elements"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/checkers/transactions"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
@@ -99,7 +105,7 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 			all[i] = &fromFile{Checker: c, reader: reader, path: h.path, failed: &failed}
 		}
 	}
-	results := checkers.JudgeAll(ctx, run, all)
+	results := judging.JudgeAll(ctx, run, all)
 	if failed != nil {
 		return nil, failed
 	}
@@ -119,7 +125,7 @@ func (h *History) addDoubt(rule, checker, reason string) {
 func (h *History) conclude(results []checkers.Result, run *checkers.Run) *rundir.Judgement {
 	run.Doubts = h.doubts
 	for i := range results {
-		results[i] = checkers.ApplyExcuses(run, results[i])
+		results[i] = excuses.ApplyExcuses(run, results[i])
 	}
 	j := &rundir.Judgement{Notes: h.describe(), Reading: &h.report, Results: results}
 	if !slices.ContainsFunc(h.events, func(e histories.Event) bool { return e.Final }) {
@@ -212,10 +218,10 @@ func (h *History) applicable() []checkers.Checker {
 		all = append(all, undecidable{name: "end", why: why})
 	}
 	if slices.ContainsFunc(h.others, reportsTerm) {
-		all = append(all, &checkers.Leaders{}, &checkers.Invariants{})
+		all = append(all, &consensus.Leaders{}, &traces.Invariants{})
 	}
 	if h.report.Workload != "" {
-		var stats checkers.Checker = &checkers.Stats{MinimumOK: 1}
+		var stats checkers.Checker = &statistics.Stats{MinimumOK: 1}
 		if h.cut != nil {
 			stats = withoutPrelude{stats}
 		}
@@ -224,7 +230,7 @@ func (h *History) applicable() []checkers.Checker {
 	// Sessions do not apply to another tool's history, since the versions of other systems count the changes of one key,
 	// not of the store.
 	return slices.DeleteFunc(all, func(c checkers.Checker) bool {
-		_, sessions := c.(*checkers.Sessions)
+		_, sessions := c.(*operations.Sessions)
 		return h.foreign && (sessions || needsRevisions(c) && !h.content.revised)
 	})
 }
@@ -232,7 +238,7 @@ func (h *History) applicable() []checkers.Checker {
 // needsRealTime reports whether the model of a checker depends on when operations began.
 func needsRealTime(c checkers.Checker) bool {
 	switch c := c.(type) {
-	case *checkers.Transactions:
+	case *operations.Transactions:
 		return c.Model == 0 || c.Model.Implies(transactions.StrongSnapshotIsolation)
 	case *linearizability.Checker:
 		return c.Promised != consistency.Sequential && c.Promised != consistency.Eventual
@@ -243,7 +249,7 @@ func needsRealTime(c checkers.Checker) bool {
 // needsRevisions reports whether a checker has nothing to judge without revisions or fencing tokens.
 func needsRevisions(c checkers.Checker) bool {
 	switch c.(type) {
-	case *checkers.Sessions, *checkers.Revisions:
+	case *operations.Sessions, *operations.Revisions:
 		return true
 	}
 	return c.Name() == fencingName

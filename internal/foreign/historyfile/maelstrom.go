@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
@@ -46,7 +47,7 @@ func (h *History) refuseIfConvergent(ctx context.Context) error {
 		setFinal(events, end.reads, false)
 		setFinal(events, certain, true)
 	}
-	if checkers.Overall(checkers.JudgeAll(ctx, &checkers.Run{History: events}, all)) == checkers.Invalid {
+	if judging.Overall(judging.JudgeAll(ctx, &checkers.Run{History: events}, all)) == checkers.Invalid {
 		return nil
 	}
 	return &Refusal{Reason: fmt.Sprintf("%s: the history is not linearizable, but it looks like one of Maelstrom, which "+

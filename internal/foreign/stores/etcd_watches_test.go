@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/histories/porcupinejson"
 )
@@ -79,11 +80,11 @@ func TestTheWatchesInAReportOfEtcdAreChecked(t *testing.T) {
 		if _, err := files.Scan(dir, collect(&events)); err != nil {
 			t.Fatal(err)
 		}
-		results := checkers.JudgeAll(t.Context(), &checkers.Run{History: events}, EtcdCheckers(events, checkers.Limits{}))
+		results := judging.JudgeAll(t.Context(), &checkers.Run{History: events}, EtcdCheckers(events, checkers.Limits{}))
 		last := results[len(results)-1]
 		found := checkers.Find[*checkers.FindingsEvidence](last)
 		switch {
-		case c.violation == "" && checkers.Overall(results) == checkers.Valid:
+		case c.violation == "" && judging.Overall(results) == checkers.Valid:
 		case results[0].Verdict != checkers.Valid || found == nil || found.Counts[c.violation] == 0:
 			t.Errorf("%+v: %s; %s", c, results[0].Summary, last.Summary)
 		}
@@ -127,7 +128,7 @@ func judgeReport(t *testing.T, requests, watches string) []checkers.Result {
 		t.Fatal(err)
 	}
 	all := EtcdCheckers(events, checkers.Limits{Memory: 1 << 30})
-	return checkers.JudgeAll(t.Context(), &checkers.Run{History: events}, all)
+	return judging.JudgeAll(t.Context(), &checkers.Run{History: events}, all)
 }
 
 // violationOf returns the kind of the first violation of the watches, which must be the only reason for the verdict.

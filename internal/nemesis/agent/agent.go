@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
@@ -108,8 +109,8 @@ type agent struct {
 	supervisor *supervisor
 	arrived    *arrivals
 	listener   *listener
-	partitions Ability
-	clients    Ability
+	partitions faultspec.Ability
+	clients    faultspec.Ability
 	limits     *limitTool
 	clocks     *clockTool
 	disks      *diskTool

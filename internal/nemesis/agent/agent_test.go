@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
@@ -530,14 +531,14 @@ func TestABlockThatConcernsALinkNotServedIsRefusedAsAWhole(t *testing.T) {
 	if mechanism != "proxy" {
 		t.Fatalf("mechanism %q", mechanism)
 	}
-	block := func(pairs ...Pair) Reply { return s.call(Block{Pairs: pairs}) }
-	if reply := block(Pair{From: "n2", To: "n1"}, Pair{From: "n2", To: "n3"}); reply.Error != "" {
+	block := func(pairs ...faultspec.Pair) Reply { return s.call(Block{Pairs: pairs}) }
+	if reply := block(faultspec.Pair{From: "n2", To: "n1"}, faultspec.Pair{From: "n2", To: "n3"}); reply.Error != "" {
 		t.Errorf("a pair of others does not concern this node: %s", reply.Error)
 	}
-	if reply := block(Pair{From: "n3", To: "n1"}); !strings.Contains(reply.Error, "no link between them") {
+	if reply := block(faultspec.Pair{From: "n3", To: "n1"}); !strings.Contains(reply.Error, "no link between them") {
 		t.Errorf("a link that is not there: %+v", reply)
 	}
-	if reply := block(Pair{From: "n1", To: "n9"}); !strings.Contains(reply.Error, `unknown node "n9"`) {
+	if reply := block(faultspec.Pair{From: "n1", To: "n9"}); !strings.Contains(reply.Error, `unknown node "n9"`) {
 		t.Errorf("a node that is not there: %+v", reply)
 	}
 	// The refused blocks changed nothing: a probe of n2 is still held.
@@ -573,7 +574,7 @@ func probe(t *testing.T, address string, nonce uint64, from string) {
 // amount is how much of a pair was dropped.
 func amount(dropped []Dropped, from, to string) (sum uint64) {
 	for _, d := range dropped {
-		if d.Pair == (Pair{From: from, To: to}) {
+		if d.Pair == (faultspec.Pair{From: from, To: to}) {
 			sum += d.Amount
 		}
 	}
@@ -585,7 +586,7 @@ func TestWithoutLinksOrAddressesNothingCanBeCut(t *testing.T) {
 	if mechanism := s.hello(nil).Links; !strings.HasPrefix(mechanism, "none: ") {
 		t.Errorf("mechanism %q", mechanism)
 	}
-	if reply := s.call(Block{Pairs: []Pair{{From: "n1", To: "n2"}}}); !strings.Contains(reply.Error, "partitions do not work here") {
+	if reply := s.call(Block{Pairs: []faultspec.Pair{{From: "n1", To: "n2"}}}); !strings.Contains(reply.Error, "partitions do not work here") {
 		t.Errorf("%+v", reply)
 	}
 	must(s, Block{})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/links"
 )
 
@@ -15,7 +16,7 @@ import (
 type barrier interface {
 	// block replaces the pairs that are cut, in one step, and returns what was dropped before. If a pair of this node
 	// cannot be cut it changes nothing.
-	block(pairs []Pair) ([]Dropped, error)
+	block(pairs []faultspec.Pair) ([]Dropped, error)
 	// dropped returns what was dropped since the last block.
 	dropped() ([]Dropped, error)
 	// clients returns why clients cannot be cut from the node, or nil.
@@ -74,21 +75,21 @@ type proxyBarrier struct {
 	proxy *links.Proxy
 }
 
-func (b *proxyBarrier) block(pairs []Pair) ([]Dropped, error) {
-	cut := make(map[Pair]bool, len(pairs))
+func (b *proxyBarrier) block(pairs []faultspec.Pair) ([]Dropped, error) {
+	cut := make(map[faultspec.Pair]bool, len(pairs))
 	for _, pair := range pairs {
 		if (pair.From == b.node || pair.To == b.node) && !b.proxy.Serves(pair.From, pair.To) {
 			return nil, fmt.Errorf("block %s to %s: %s serves no link between them", pair.From, pair.To, b.node)
 		}
 		cut[pair] = true
 	}
-	return inPairs(b.proxy.Block(func(from, to string) bool { return cut[Pair{From: from, To: to}] })), nil
+	return inPairs(b.proxy.Block(func(from, to string) bool { return cut[faultspec.Pair{From: from, To: to}] })), nil
 }
 
 func (b *proxyBarrier) dropped() ([]Dropped, error) { return inPairs(b.proxy.Held()), nil }
 
 func inPairs(held []links.Held) []Dropped {
-	return lists.Map(held, func(h links.Held) Dropped { return Dropped{Pair{From: h.From, To: h.To}, h.Bytes} })
+	return lists.Map(held, func(h links.Held) Dropped { return Dropped{faultspec.Pair{From: h.From, To: h.To}, h.Bytes} })
 }
 
 func (b *proxyBarrier) clients() error {
@@ -117,7 +118,7 @@ func (b *proxyBarrier) close() error {
 // noBarrier is for nodes where nothing can be cut.
 type noBarrier struct{ why string }
 
-func (b noBarrier) block(pairs []Pair) ([]Dropped, error) {
+func (b noBarrier) block(pairs []faultspec.Pair) ([]Dropped, error) {
 	if len(pairs) > 0 {
 		return nil, fmt.Errorf("block: partitions do not work here: %s", b.why)
 	}

@@ -15,24 +15,15 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
-// Clocks is the ability to change a process's clocks.
-const Clocks = faultspec.Clocks
-
 const maxClockLayers = 64
 
 // Clock sets the changes of a process's clocks. It replaces the earlier Clock, so no layers heal them. A new layer
 // jumps. Removing a layer takes back its jump of REALTIME; MONOTONIC keeps the jump, since it must never step back.
 // Rates multiply.
 type Clock struct {
-	Process string       `json:"process"`
-	Layers  []ClockLayer `json:"layers"`
+	Process string                 `json:"process"`
+	Layers  []faultspec.ClockLayer `json:"layers"`
 }
-
-// ClockLayer is one change of the clocks, identified by its ID.
-type ClockLayer = faultspec.ClockLayer
-
-// ClockShift is the change of one class of clocks.
-type ClockShift = faultspec.ClockShift
 
 // ClockReply answers Clock.
 type ClockReply struct {
@@ -90,14 +81,14 @@ type clocked struct {
 	name    string
 	program *tree.Program
 	hooks   map[tree.Process]*hook // of the running program; empty until its clocks are changed
-	want    []ClockLayer
+	want    []faultspec.ClockLayer
 	follows *time.Timer // until the next search for new descendants; nil if no fault is active
 }
 
 // hook is the clock of one process of the operating system.
 type hook struct {
 	*clock.Clock
-	applied map[string]ClockLayer
+	applied map[string]faultspec.ClockLayer
 }
 
 func newClockTool(journal *journal) *clockTool {
@@ -106,12 +97,12 @@ func newClockTool(journal *journal) *clockTool {
 
 var clocksSupported = rememberSuccess(clock.Supported)
 
-func (t *clockTool) survey(context.Context) []Ability {
+func (t *clockTool) survey(context.Context) []faultspec.Ability {
 	how, err := clocksSupported()
 	if err != nil {
-		return []Ability{{Name: Clocks, Why: err.Error()}}
+		return []faultspec.Ability{{Name: faultspec.Clocks, Why: err.Error()}}
 	}
-	return []Ability{{Name: Clocks, How: how}}
+	return []faultspec.Ability{{Name: faultspec.Clocks, How: how}}
 }
 
 // find returns the clock of a process. If there is none, it creates one for the program, unless that is nil.
@@ -191,7 +182,7 @@ func (t *clockTool) begin(c *clocked) error {
 
 // apply changes the clocks of all descendants, and calls changed for each of them.
 func (t *clockTool) apply(
-	c *clocked, layers []ClockLayer, changed func(member tree.Process, h *hook, before, after clock.Reading),
+	c *clocked, layers []faultspec.ClockLayer, changed func(member tree.Process, h *hook, before, after clock.Reading),
 ) error {
 	earlier := c.want
 	c.want = layers
@@ -227,7 +218,7 @@ func (t *clockTool) apply(
 
 // hookAll hooks the descendants that are new, or have called exec, and applies the layers to them. MONOTONIC begins
 // anew with each process, so only its rate is applied.
-func (c *clocked) hookAll(layers []ClockLayer) (problem error) {
+func (c *clocked) hookAll(layers []faultspec.ClockLayer) (problem error) {
 	for member, h := range c.hooks {
 		if _, err := h.Read(); err != nil {
 			_ = h.Close() // its memory is gone
@@ -287,7 +278,7 @@ func unlessGone(member tree.Process, err error) error {
 }
 
 // apply replaces the layers of one process.
-func (h *hook) apply(layers []ClockLayer) (err error) {
+func (h *hook) apply(layers []faultspec.ClockLayer) (err error) {
 	if len(layers) == 0 {
 		err = h.Reset()
 	} else {
@@ -296,7 +287,7 @@ func (h *hook) apply(layers []ClockLayer) (err error) {
 	if err != nil {
 		return err
 	}
-	h.applied = make(map[string]ClockLayer)
+	h.applied = make(map[string]faultspec.ClockLayer)
 	for _, layer := range layers {
 		h.applied[layer.ID] = layer
 	}
@@ -304,7 +295,7 @@ func (h *hook) apply(layers []ClockLayer) (err error) {
 }
 
 // change returns the difference between these layers and the applied ones.
-func (h *hook) change(layers []ClockLayer) clock.Change {
+func (h *hook) change(layers []faultspec.ClockLayer) clock.Change {
 	realtime, monotonic := 1.0, 1.0
 	var change clock.Change
 	gone := maps.Clone(h.applied)

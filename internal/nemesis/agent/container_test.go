@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
 )
 
 func TestDataOutsideOfTheRunIsDamagedOnlyInAContainer(t *testing.T) {
@@ -15,9 +16,9 @@ func TestDataOutsideOfTheRunIsDamagedOnlyInAContainer(t *testing.T) {
 		if err := os.WriteFile(file, []byte("entry"), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		for _, kind := range []string{DamageWipe, DamageRestore} {
-			_, err := damage(host, Damage{Dir: filepath.Dir(file), Mark: "1", Kind: kind})
-			if isGone := !files.Exists(file); (err == nil) != isContainer || isGone != (isContainer && kind == DamageWipe) {
+		for _, kind := range []string{damage.Wipe, damage.Restore} {
+			_, err := damageFiles(host, Damage{Dir: filepath.Dir(file), Mark: "1", Kind: kind})
+			if isGone := !files.Exists(file); (err == nil) != isContainer || isGone != (isContainer && kind == damage.Wipe) {
 				t.Errorf("%s, container %t: the file is gone: %t, %v", kind, isContainer, isGone, err)
 			}
 		}

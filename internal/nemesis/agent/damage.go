@@ -6,19 +6,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	damaging "github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
-)
-
-// The kinds of [Damage].
-const (
-	DamageKeep     = damaging.Keep            // copies the files, for a later swap; the process may run
-	DamageFlip     = faultspec.DamageFlip     // one bit of one file
-	DamageTruncate = faultspec.DamageTruncate // the end of one file is lost
-	DamageWipe     = damaging.Wipe            // all files are removed
-	DamageSwap     = faultspec.DamageSwap     // all files are as at the keep with the same mark
-	DamageRestore  = damaging.Restore         // all files are as before the damage with the same mark
 )
 
 // Damage changes the data files of a process, or restores them. The process must not run, except for the kind keep.
@@ -51,27 +41,27 @@ func (d *Damage) validate() error {
 		return fmt.Errorf("damage: mark %q, want a plain name", d.Mark)
 	}
 	if kinds := []string{
-		DamageKeep, DamageFlip, DamageTruncate, DamageWipe, DamageSwap, DamageRestore,
+		damage.Keep, faultspec.DamageFlip, faultspec.DamageTruncate, damage.Wipe, faultspec.DamageSwap, damage.Restore,
 	}; !slices.Contains(kinds, d.Kind) {
 		return fmt.Errorf("damage %q, want one of %v", d.Kind, kinds)
 	}
 	if _, err := path.Match(d.Files, ""); err != nil {
 		return fmt.Errorf("damage files %q: %w", d.Files, err)
 	}
-	if d.Kind == DamageTruncate && d.Bytes < 1 {
+	if d.Kind == faultspec.DamageTruncate && d.Bytes < 1 {
 		return fmt.Errorf("damage: truncate by %d bytes, want at least 1", d.Bytes)
 	}
 	return nil
 }
 
-// damage handles a request.
-func damage(host *Hello, d Damage) (DamageReply, error) {
+// damageFiles handles a request.
+func damageFiles(host *Hello, d Damage) (DamageReply, error) {
 	root := host.Dir
 	copies := d.Dir
 	if host.isFixedData(d.Dir) {
 		root = "/"
 		copies = filepath.Join(host.Dir, fixedpaths.Data)
 	}
-	reply, err := damaging.Apply(root, copies, damaging.Request(d))
+	reply, err := damage.Apply(root, copies, damage.Request(d))
 	return DamageReply(reply), err
 }

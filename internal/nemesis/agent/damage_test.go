@@ -9,6 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // dataIn makes the data of a process in the directory of a run, and returns both.
@@ -47,7 +50,7 @@ func TestDamageDoesWhatItSaysAndIsUndone(t *testing.T) {
 	do := func(d Damage) string {
 		t.Helper()
 		d.Process, d.Dir, d.Mark = "db", data, "7"
-		reply, err := damage(&Hello{Dir: root}, d)
+		reply, err := damageFiles(&Hello{Dir: root}, d)
 		what := reply.What
 		if err != nil {
 			t.Fatal(err)
@@ -55,7 +58,7 @@ func TestDamageDoesWhatItSaysAndIsUndone(t *testing.T) {
 		return what
 	}
 
-	what := do(Damage{Kind: DamageFlip, Files: "*.wal", Seed: 3})
+	what := do(Damage{Kind: faultspec.DamageFlip, Files: "*.wal", Seed: 3})
 	different := 0
 	for i, b := range read(t, wal) {
 		if different += bits.OnesCount8(b ^ before[i]); b != before[i] && i >= 600 {
@@ -65,24 +68,24 @@ func TestDamageDoesWhatItSaysAndIsUndone(t *testing.T) {
 	if different != 1 || len(read(t, wal)) != len(before) {
 		t.Errorf("%s: %d bits differ", what, different)
 	}
-	do(Damage{Kind: DamageRestore, Files: "*.wal"})
+	do(Damage{Kind: damage.Restore, Files: "*.wal"})
 	if !bytes.Equal(read(t, wal), before) {
 		t.Error("the flip was not undone")
 	}
 
-	if what := do(Damage{Kind: DamageTruncate, Files: "log/*", Bytes: 100}); what != "log/1.wal ends after 500 of 600 written bytes" || len(read(t, wal)) != 500 {
+	if what := do(Damage{Kind: faultspec.DamageTruncate, Files: "log/*", Bytes: 100}); what != "log/1.wal ends after 500 of 600 written bytes" || len(read(t, wal)) != 500 {
 		t.Errorf("%s: %d bytes are left", what, len(read(t, wal)))
 	}
-	do(Damage{Kind: DamageRestore, Files: "log/*"})
+	do(Damage{Kind: damage.Restore, Files: "log/*"})
 
-	do(Damage{Kind: DamageKeep})
+	do(Damage{Kind: damage.Keep})
 	write(t, vote, []byte("n2"))
 	write(t, filepath.Join(data, "log", "2.wal"), []byte("newer"))
-	do(Damage{Kind: DamageSwap})
+	do(Damage{Kind: faultspec.DamageSwap})
 	if _, err := os.Stat(filepath.Join(data, "log", "2.wal")); !os.IsNotExist(err) || string(read(t, vote)) != "n1" {
 		t.Errorf("the older files are not back: vote %s, %v", read(t, vote), err)
 	}
-	do(Damage{Kind: DamageRestore})
+	do(Damage{Kind: damage.Restore})
 	if string(read(t, vote)) != "n2" || string(read(t, filepath.Join(data, "log", "2.wal"))) != "newer" {
 		t.Error("the newer files are not back")
 	}
@@ -90,9 +93,9 @@ func TestDamageDoesWhatItSaysAndIsUndone(t *testing.T) {
 
 func TestDamageGivesBackOnlyWhatItTook(t *testing.T) {
 	root, data := dataIn(t)
-	for _, d := range []Damage{{Kind: DamageFlip, Mark: "1"}, {Kind: DamageRestore, Mark: "2"}} {
+	for _, d := range []Damage{{Kind: faultspec.DamageFlip, Mark: "1"}, {Kind: damage.Restore, Mark: "2"}} {
 		d.Process, d.Dir = "db", data
-		reply, err := damage(&Hello{Dir: root}, d)
+		reply, err := damageFiles(&Hello{Dir: root}, d)
 		what := reply.What
 		if err != nil || d.Mark == "2" && what != "nothing was changed" {
 			t.Errorf("%+v: %s, %v", d, what, err)
@@ -114,20 +117,20 @@ func TestDamageReachesNothingOutsideTheRunAndFindsNothingToDamageInNothing(t *te
 		d    Damage
 		want string
 	}{
-		"outside":           {Damage{Kind: DamageFlip, Dir: filepath.Dir(outside)}, "it is not in"},
-		"the run itself":    {Damage{Kind: DamageFlip, Dir: root}, "it is not in"},
-		"through a link":    {Damage{Kind: DamageTruncate, Bytes: 1, Dir: filepath.Join(root, "link")}, "escapes"},
-		"a link in it":      {Damage{Kind: DamageTruncate, Bytes: 1, Dir: data, Files: "link"}, `no file that matches "link"`},
-		"no data":           {Damage{Kind: DamageFlip, Dir: filepath.Join(root, "db", "none")}, "no such file"},
-		"nothing was kept":  {Damage{Kind: DamageSwap, Dir: data}, "no such file"},
-		"only zeros in it":  {Damage{Kind: DamageFlip, Dir: data, Files: "zeros"}, "nothing to damage in the 1 files"},
-		"no file like that": {Damage{Kind: DamageFlip, Dir: data, Files: "*.snap"}, `no file that matches "*.snap"`},
+		"outside":           {Damage{Kind: faultspec.DamageFlip, Dir: filepath.Dir(outside)}, "it is not in"},
+		"the run itself":    {Damage{Kind: faultspec.DamageFlip, Dir: root}, "it is not in"},
+		"through a link":    {Damage{Kind: faultspec.DamageTruncate, Bytes: 1, Dir: filepath.Join(root, "link")}, "escapes"},
+		"a link in it":      {Damage{Kind: faultspec.DamageTruncate, Bytes: 1, Dir: data, Files: "link"}, `no file that matches "link"`},
+		"no data":           {Damage{Kind: faultspec.DamageFlip, Dir: filepath.Join(root, "db", "none")}, "no such file"},
+		"nothing was kept":  {Damage{Kind: faultspec.DamageSwap, Dir: data}, "no such file"},
+		"only zeros in it":  {Damage{Kind: faultspec.DamageFlip, Dir: data, Files: "zeros"}, "nothing to damage in the 1 files"},
+		"no file like that": {Damage{Kind: faultspec.DamageFlip, Dir: data, Files: "*.snap"}, `no file that matches "*.snap"`},
 	} {
 		if name == "only zeros in it" {
 			write(t, filepath.Join(data, "zeros"), make([]byte, 100))
 		}
 		c.d.Process, c.d.Mark = "db", "1"
-		if reply, err := damage(&Hello{Dir: root}, c.d); err == nil || !strings.Contains(err.Error(), c.want) {
+		if reply, err := damageFiles(&Hello{Dir: root}, c.d); err == nil || !strings.Contains(err.Error(), c.want) {
 			what := reply.What
 			t.Errorf("%s: %q, %v; want %q", name, what, err, c.want)
 		}
@@ -160,7 +163,7 @@ func TestFilesAreKeptWhileTheirProcessReplacesThem(t *testing.T) {
 	defer replacing.Wait()
 	defer close(over)
 	for range 50 {
-		if _, err := damage(&Hello{Dir: root}, Damage{Process: "db", Dir: data, Mark: "7", Kind: DamageKeep}); err != nil {
+		if _, err := damageFiles(&Hello{Dir: root}, Damage{Process: "db", Dir: data, Mark: "7", Kind: damage.Keep}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -172,7 +175,7 @@ func TestFilesAreKeptWhileTheirProcessReplacesThem(t *testing.T) {
 func TestARestoreReportsThatItUndoesLaterWrites(t *testing.T) {
 	for _, writes := range []bool{false, true} {
 		root, data := dataIn(t)
-		if _, err := damage(&Hello{Dir: root}, Damage{Dir: data, Mark: "7", Kind: DamageFlip}); err != nil {
+		if _, err := damageFiles(&Hello{Dir: root}, Damage{Dir: data, Mark: "7", Kind: faultspec.DamageFlip}); err != nil {
 			t.Fatal(err)
 		}
 		if writes {
@@ -180,7 +183,7 @@ func TestARestoreReportsThatItUndoesLaterWrites(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if reply, err := damage(&Hello{Dir: root}, Damage{Dir: data, Mark: "7", Kind: DamageRestore}); err != nil || reply.RolledBack != writes {
+		if reply, err := damageFiles(&Hello{Dir: root}, Damage{Dir: data, Mark: "7", Kind: damage.Restore}); err != nil || reply.RolledBack != writes {
 			t.Errorf("with writes %t: %+v, %v", writes, reply, err)
 		}
 	}

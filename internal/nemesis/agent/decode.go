@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Bounds of requests, far above what a controller sends.
@@ -194,7 +195,7 @@ func (s *Shape) validate() error {
 	if len(s.Pairs) > maxPairs {
 		return fmt.Errorf("shape: %d pairs, want at most %d", len(s.Pairs), maxPairs)
 	}
-	seen := make(map[Pair]bool, len(s.Pairs))
+	seen := make(map[faultspec.Pair]bool, len(s.Pairs))
 	for _, pair := range s.Pairs {
 		if seen[pair.Pair] {
 			return fmt.Errorf("shape: duplicate pair %s to %s", pair.From, pair.To)

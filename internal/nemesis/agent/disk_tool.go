@@ -29,8 +29,8 @@ const Disks = faultspec.Disks
 // Disk sets the faults of a process's disk. It replaces the earlier Disk, so no rules heal it. A rule that stays keeps
 // its counts.
 type Disk struct {
-	Process string      `json:"process"`
-	Rules   []disk.Rule `json:"rules"`
+	Process string           `json:"process"`
+	Rules   []faultspec.Rule `json:"rules"`
 }
 
 // DiskReply answers Disk.
@@ -110,7 +110,7 @@ func (k *KillAt) validate() error {
 }
 
 func validateMode(mode string) error {
-	if modes := []string{disk.PowerAll, disk.PowerPrefix, disk.PowerPages}; !slices.Contains(modes, mode) {
+	if modes := []string{faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages}; !slices.Contains(modes, mode) {
 		return fmt.Errorf("power failure %q, want one of %v", mode, modes)
 	}
 	return nil
@@ -138,7 +138,7 @@ type covered struct {
 	flags []string   // of [ServeDisk]
 	pid   int        // of the process; until it is known, that of the agent, its parent
 	layer *disk.Disk // nil while nothing covers the directory
-	rules []disk.Rule
+	rules []faultspec.Rule
 	trip  *disk.Trip
 	past  map[string]disk.RuleStats // the counts of active rules in earlier layers
 }
@@ -151,7 +151,7 @@ func newDiskTool(host *Hello, journal *journal, lost func(Lost)) *diskTool {
 
 var disksSupported = rememberSuccess(disk.Supported)
 
-func (t *diskTool) survey(context.Context) []Ability {
+func (t *diskTool) survey(context.Context) []faultspec.Ability {
 	how, err := disksSupported()
 	if err != nil && t.isLocal {
 		if inNamespace := userns.CanMount(); !errors.Is(inNamespace, errors.ErrUnsupported) {
@@ -160,9 +160,9 @@ func (t *diskTool) survey(context.Context) []Ability {
 		}
 	}
 	if err != nil {
-		return []Ability{{Name: Disks, Why: err.Error()}}
+		return []faultspec.Ability{{Name: Disks, Why: err.Error()}}
 	}
-	return []Ability{{Name: Disks, How: how}}
+	return []faultspec.Ability{{Name: Disks, How: how}}
 }
 
 // started sends the root of the process tree to the layer. The operations of other processes never fail.
@@ -389,7 +389,7 @@ func (t *diskTool) set(ctx context.Context, r Disk) (DiskReply, error) {
 	}
 	c.rules = r.Rules
 	maps.DeleteFunc(c.past, func(id string, _ disk.RuleStats) bool {
-		return !slices.ContainsFunc(c.rules, func(rule disk.Rule) bool { return rule.ID == id })
+		return !slices.ContainsFunc(c.rules, func(rule faultspec.Rule) bool { return rule.ID == id })
 	})
 	if c.layer != nil {
 		err = c.apply(ctx)
@@ -496,7 +496,7 @@ func (t *diskTool) bared(ctx context.Context, process string, do func() error) e
 		return err
 	}
 	maps.DeleteFunc(met, func(id string, _ disk.RuleStats) bool {
-		return !slices.ContainsFunc(c.rules, func(rule disk.Rule) bool { return rule.ID == id })
+		return !slices.ContainsFunc(c.rules, func(rule faultspec.Rule) bool { return rule.ID == id })
 	})
 	c.past = met
 	return do()

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // echo answers lines at an address, and returns its port.
@@ -62,7 +63,7 @@ func TestClientsAreCutAtTheirPortsAndTheSessionLivesOn(t *testing.T) {
 	if !proctest.InNamespace(t, roleVariable) {
 		return
 	}
-	request, answer := Pair{From: clusters.Client, To: "n1"}, Pair{From: "n1", To: clusters.Client}
+	request, answer := faultspec.Pair{From: clusters.Client, To: "n1"}, faultspec.Pair{From: "n1", To: clusters.Client}
 	for name, a := range families {
 		t.Run(name, func(t *testing.T) {
 			system, sshd := echo(t, a.self), echo(t, a.self)
@@ -79,7 +80,7 @@ func TestClientsAreCutAtTheirPortsAndTheSessionLivesOn(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = session.Close() }()
-			for _, cut := range [][]Pair{{request}, {answer}, {request, answer}} {
+			for _, cut := range [][]faultspec.Pair{{request}, {answer}, {request, answer}} {
 				held, err := dialFrom(a.peer, a.self, system, patience)
 				if err != nil {
 					t.Fatalf("before %v is cut: %v", cut, err)
@@ -154,13 +155,13 @@ func TestDatagramsOfClientsAreCut(t *testing.T) {
 				return err == nil
 			}
 			for _, c := range []struct {
-				cut           []Pair
+				cut           []faultspec.Pair
 				asked, answer bool
 			}{
 				{nil, true, true},
-				{[]Pair{{From: clusters.Client, To: "n1"}}, false, true},
-				{[]Pair{{From: "n1", To: clusters.Client}}, true, false},
-				{[]Pair{{From: clusters.Client, To: "n1"}, {From: "n1", To: clusters.Client}}, false, false},
+				{[]faultspec.Pair{{From: clusters.Client, To: "n1"}}, false, true},
+				{[]faultspec.Pair{{From: "n1", To: clusters.Client}}, true, false},
+				{[]faultspec.Pair{{From: clusters.Client, To: "n1"}, {From: "n1", To: clusters.Client}}, false, false},
 			} {
 				if _, err := f.block(c.cut); err != nil {
 					t.Fatal(err)
@@ -194,15 +195,15 @@ func TestClientsWhoseTrafficCannotBeToldApartAreNotCut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, pair := range []Pair{{From: clusters.Client, To: "n1"}, {From: "n1", To: clusters.Client}} {
-			if _, err := f.block([]Pair{pair}); err == nil || !strings.Contains(err.Error(), want) {
+		for _, pair := range []faultspec.Pair{{From: clusters.Client, To: "n1"}, {From: "n1", To: clusters.Client}} {
+			if _, err := f.block([]faultspec.Pair{pair}); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%+v: %v, want %q", c, err, want)
 			}
 		}
 		if f.clients() == nil {
 			t.Errorf("%+v: clients can be cut, it says", c)
 		}
-		if _, err := f.block([]Pair{{From: clusters.Client, To: "n2"}}); err != nil {
+		if _, err := f.block([]faultspec.Pair{{From: clusters.Client, To: "n2"}}); err != nil {
 			t.Errorf("what is cut on another node: %v", err)
 		}
 		if err := f.close(); err != nil {
@@ -251,7 +252,7 @@ func TestNeighbourDiscoveryOfACutPeerPasses(t *testing.T) {
 			}
 		}
 	}
-	if _, err := f.block([]Pair{{From: "n2", To: "n1"}}); err != nil {
+	if _, err := f.block([]faultspec.Pair{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
 	for kind, want := range map[byte]bool{128: false, 132: false, 133: true, 135: true, 136: true, 137: true, 138: false} {

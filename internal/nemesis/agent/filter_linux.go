@@ -15,6 +15,7 @@ import (
 	"github.com/mdlayher/netlink"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
 )
 
@@ -47,8 +48,8 @@ type filter struct {
 	expiry    time.Duration // of the addresses in a table without an owner
 
 	aliases map[netip.Addr]string
-	cut     []Pair
-	carried map[Pair]uint64 // what the cut has dropped before the sets were filled again
+	cut     []faultspec.Pair
+	carried map[faultspec.Pair]uint64 // what the cut has dropped before the sets were filled again
 
 	conn   *nftables.Conn
 	socket *netlink.Conn // conn's
@@ -94,7 +95,7 @@ func newFilter(run string, h *Hello) (barrier, error) {
 	return f, nil
 }
 
-func (f *filter) block(pairs []Pair) ([]Dropped, error) {
+func (f *filter) block(pairs []faultspec.Pair) ([]Dropped, error) {
 	wanted := make(drops)
 	for _, pair := range pairs {
 		if err := f.add(wanted, pair); err != nil {
@@ -106,18 +107,18 @@ func (f *filter) block(pairs []Pair) ([]Dropped, error) {
 		err = f.put(wanted)
 	}
 	if err == nil {
-		f.cut, f.carried = pairs, make(map[Pair]uint64)
+		f.cut, f.carried = pairs, make(map[faultspec.Pair]uint64)
 	}
 	return before, err
 }
 
 // add adds this node's part of cutting a pair.
-func (f *filter) add(wanted drops, pair Pair) error {
+func (f *filter) add(wanted drops, pair faultspec.Pair) error {
 	switch {
-	case pair == Pair{From: clusters.Client, To: f.node}:
+	case pair == faultspec.Pair{From: clusters.Client, To: f.node}:
 		wanted.add(requests, f.client)
 		return f.clients()
-	case pair == Pair{From: f.node, To: clusters.Client}:
+	case pair == faultspec.Pair{From: f.node, To: clusters.Client}:
 		wanted.add(answers, f.client)
 		return f.clients()
 	case pair.To == f.node:
@@ -344,8 +345,8 @@ func (f *filter) knocked() (map[string]uint64, error) {
 }
 
 // count reads the counters of some kinds of packets.
-func (f *filter) count(sorts ...string) (map[Pair]uint64, error) {
-	counts := make(map[Pair]uint64)
+func (f *filter) count(sorts ...string) (map[faultspec.Pair]uint64, error) {
+	counts := make(map[faultspec.Pair]uint64)
 	if !f.made {
 		return counts, nil
 	}
@@ -371,21 +372,21 @@ func (f *filter) count(sorts ...string) (map[Pair]uint64, error) {
 }
 
 // pairs returns the pairs of a counted address: one, unless peers share it.
-func (f *filter) pairs(sort string, address netip.Addr) []Pair {
+func (f *filter) pairs(sort string, address netip.Addr) []faultspec.Pair {
 	switch sort {
 	case requests:
-		return []Pair{{From: clusters.Client, To: f.node}}
+		return []faultspec.Pair{{From: clusters.Client, To: f.node}}
 	case answers:
-		return []Pair{{From: f.node, To: clusters.Client}}
+		return []faultspec.Pair{{From: f.node, To: clusters.Client}}
 	}
-	var pairs []Pair
+	var pairs []faultspec.Pair
 	for _, name := range slices.Sorted(maps.Keys(f.peers)) {
 		switch {
 		case f.peers[name] != address && f.aliases[address] != name:
 		case sort == strays:
-			pairs = append(pairs, Pair{From: f.node, To: name})
+			pairs = append(pairs, faultspec.Pair{From: f.node, To: name})
 		default:
-			pairs = append(pairs, Pair{From: name, To: f.node})
+			pairs = append(pairs, faultspec.Pair{From: name, To: f.node})
 		}
 	}
 	return pairs

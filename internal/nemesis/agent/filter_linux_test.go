@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/proctest"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // The tests of this file run in a network namespace of their own: the test binary calls
@@ -120,7 +121,7 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if got := datagrams(t, a.peer, a.self, 5, 5); got != 5 {
 				t.Fatalf("%d of 5 arrive on an open network", got)
 			}
-			if _, err := f.block([]Pair{{From: "n2", To: "n1"}, {From: "n1", To: "n2"}}); err != nil {
+			if _, err := f.block([]faultspec.Pair{{From: "n2", To: "n1"}, {From: "n1", To: "n2"}}); err != nil {
 				t.Fatal(err)
 			}
 			if got := datagrams(t, a.peer, a.self, 5, 0); got != 0 {
@@ -142,7 +143,7 @@ func TestTheFilterDropsWhatComesFromACutPeerAndNothingElse(t *testing.T) {
 			if got := datagrams(t, a.peer, a.self, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive after the heal", got)
 			}
-			if _, err := f.block([]Pair{{From: "n3", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "address of n3") {
+			if _, err := f.block([]faultspec.Pair{{From: "n3", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "address of n3") {
 				t.Errorf("a peer without an address: %v", err)
 			}
 			if err := f.close(); err != nil {
@@ -166,12 +167,12 @@ func TestTheFilterReplacesWhatItCuts(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, step := range []struct {
-		cut    []Pair
+		cut    []faultspec.Pair
 		n2, n3 int
 	}{
-		{[]Pair{{From: "n2", To: "n1"}}, 0, 1},
-		{[]Pair{{From: "n3", To: "n1"}}, 1, 0},
-		{[]Pair{{From: "n2", To: "n1"}, {From: "n3", To: "n1"}}, 0, 0},
+		{[]faultspec.Pair{{From: "n2", To: "n1"}}, 0, 1},
+		{[]faultspec.Pair{{From: "n3", To: "n1"}}, 1, 0},
+		{[]faultspec.Pair{{From: "n2", To: "n1"}, {From: "n3", To: "n1"}}, 0, 0},
 		{nil, 1, 1},
 	} {
 		if _, err := f.block(step.cut); err != nil {
@@ -193,7 +194,7 @@ func TestTheKernelForgetsTheFilterOfAnAgentThatDied(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := made.block([]Pair{{From: "n2", To: "n1"}}); err != nil {
+	if _, err := made.block([]faultspec.Pair{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
 	f := made.(*filter)
@@ -208,7 +209,7 @@ func TestTheKernelForgetsTheFilterOfAnAgentThatDied(t *testing.T) {
 	}
 	eventually(t, "the table is gone", func() bool { return len(tableNames(t)) == 0 })
 	f.conn, f.made = nil, false
-	if _, err := f.block([]Pair{{From: "n2", To: "n1"}}); err != nil {
+	if _, err := f.block([]faultspec.Pair{{From: "n2", To: "n1"}}); err != nil {
 		t.Errorf("a block after a lost socket: %v", err)
 	}
 }
@@ -222,7 +223,7 @@ func TestTheControllersAddressIsNeverCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.block([]Pair{{From: "n2", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "controller's session") {
+	if _, err := f.block([]faultspec.Pair{{From: "n2", To: "n1"}}); err == nil || !strings.Contains(err.Error(), "controller's session") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -259,7 +260,7 @@ func TestProbesOfACutPeerDoNotArriveThroughTheKernel(t *testing.T) {
 			if at1, at2 := round(1, n1, n2); !at1 || !at2 {
 				t.Fatalf("open: %v %v", at1, at2)
 			}
-			one := Block{Pairs: []Pair{{From: "n2", To: "n1"}}}
+			one := Block{Pairs: []faultspec.Pair{{From: "n2", To: "n1"}}}
 			must(n1, one)
 			must(n2, one)
 			if at1, at2 := round(2, n2); at1 || !at2 {
@@ -287,7 +288,7 @@ func TestClientsInATunnelAreCutAtTheAddressOfTheNode(t *testing.T) {
 		hello.ClientPorts, hello.LocalClients = []int{7080}, tunneled
 		f, err := newFilter("r", hello)
 		if err == nil {
-			_, err = f.block([]Pair{{From: "client", To: "n1"}})
+			_, err = f.block([]faultspec.Pair{{From: "client", To: "n1"}})
 		}
 		if err == nil {
 			err = Probe{}.sendFrom(hello.Peers["n1"].address(), "127.0.0.1:7080", []byte("x"))

@@ -9,7 +9,10 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
+	"github.com/capsize-raft/capsize/internal/faults/damage"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/storage"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
@@ -20,7 +23,7 @@ var kinds = byName(
 	kind[Lines, LinesReply]{}, kind[Dying, DyingReply]{}, kind[Serving, struct{}]{}, kind[LogCut, LogCutReply]{},
 	kind[Limits, LimitsReply]{}, kind[Clock, ClockReply]{}, kind[HostClocks, HostClocksReply]{},
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
-	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, StorageReply]{},
+	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, storage.Report]{},
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{}, kind[Reset, ResetReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
 	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{}, kind[Deposit, struct{}]{},
@@ -115,12 +118,12 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 		}
 	}
 	a.hello, a.arrived, a.barrier, a.peers = &h, arrived, barrier, h.Peers
-	a.partitions, a.clients = Ability{Name: Partitions, How: mechanism}, Ability{Name: Clients, How: mechanism}
+	a.partitions, a.clients = faultspec.Ability{Name: faultspec.Partitions, How: mechanism}, faultspec.Ability{Name: faultspec.Clients, How: mechanism}
 	if why, none := strings.CutPrefix(mechanism, "none: "); none {
-		a.partitions = Ability{Name: Partitions, Why: why}
+		a.partitions = faultspec.Ability{Name: faultspec.Partitions, Why: why}
 	}
 	if err := barrier.clients(); err != nil {
-		a.clients = Ability{Name: Clients, Why: err.Error()}
+		a.clients = faultspec.Ability{Name: faultspec.Clients, Why: err.Error()}
 	}
 	a.tools = a.newTools()
 	a.supervisor = a.newSupervisor()
@@ -145,8 +148,8 @@ func (a *agent) noteTables() error {
 }
 
 func (Survey) handle(a *agent, _ uint64) (SurveyReply, error) {
-	abilities := []Ability{
-		{Name: Processes, How: "signals of the parent process"}, {Name: DataFiles, How: "files of the run"},
+	abilities := []faultspec.Ability{
+		{Name: Processes, How: "signals of the parent process"}, {Name: faultspec.DataFiles, How: "files of the run"},
 		a.partitions, a.clients,
 	}
 	for _, tool := range a.tools {
@@ -201,10 +204,10 @@ func (k KillAt) handle(a *agent, _ uint64) (KillAtReply, error) {
 
 func (d Damage) handle(a *agent, _ uint64) (reply DamageReply, err error) {
 	do := func() (err error) {
-		reply, err = damage(a.hello, d)
+		reply, err = damageFiles(a.hello, d)
 		return err
 	}
-	if d.Kind == DamageKeep {
+	if d.Kind == damage.Keep {
 		return reply, do()
 	}
 	return reply, a.bared(d.Process, do)

@@ -151,14 +151,14 @@ func newHostClockTool(h *Hello, journal *journal) *hostClockTool {
 	return t
 }
 
-func (t *hostClockTool) survey(context.Context) []Ability {
+func (t *hostClockTool) survey(context.Context) []faultspec.Ability {
 	if errors.Is(t.why, errHostClockElsewhere) {
-		return []Ability{{Name: HostClock, Why: t.why.Error(), Lack: faultspec.ClusterLacks}}
+		return []faultspec.Ability{{Name: HostClock, Why: t.why.Error(), Lack: faultspec.ClusterLacks}}
 	}
 	if t.why != nil {
-		return []Ability{{Name: HostClock, Why: t.why.Error()}}
+		return []faultspec.Ability{{Name: HostClock, Why: t.why.Error()}}
 	}
-	return []Ability{{Name: HostClock, How: "clock_settime and adjtimex"}}
+	return []faultspec.Ability{{Name: HostClock, How: "clock_settime and adjtimex"}}
 }
 
 func (t *hostClockTool) started(context.Context, clusters.Process, *tree.Program) error { return nil }

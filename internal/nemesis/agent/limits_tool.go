@@ -17,19 +17,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
-// Names of the abilities to limit a process.
-const (
-	LimitCPU       = faultspec.LimitCPU
-	LimitMemory    = faultspec.LimitMemory
-	LimitFiles     = faultspec.LimitFiles
-	LimitProcesses = faultspec.LimitProcesses
-	LimitIO        = faultspec.LimitIO
-	Freezing       = faultspec.Freezing
-)
-
 var limitAbilities = map[limits.Resource]string{
-	limits.CPU: LimitCPU, limits.Memory: LimitMemory, limits.Files: LimitFiles,
-	limits.Processes: LimitProcesses, limits.IO: LimitIO, limits.Freeze: Freezing,
+	limits.CPU: faultspec.LimitCPU, limits.Memory: faultspec.LimitMemory, limits.Files: faultspec.LimitFiles,
+	limits.Processes: faultspec.LimitProcesses, limits.IO: faultspec.LimitIO, limits.Freeze: faultspec.Freezing,
 }
 
 // Limits sets all limits of a process. It replaces the earlier Limits, so the zero Limit heals. Some limits also apply
@@ -69,9 +59,9 @@ func newLimitTool(hello *Hello, journal *journal) *limitTool {
 	return &limitTool{hello: hello, journal: journal, programs: make(map[string]*limited)}
 }
 
-func (l *limitTool) survey(context.Context) []Ability {
-	return lists.Map(limits.Survey(l.hello.Dir), func(a limits.Ability) Ability {
-		return Ability{Name: limitAbilities[a.Resource], How: a.How, Why: a.Why}
+func (l *limitTool) survey(context.Context) []faultspec.Ability {
+	return lists.Map(limits.Survey(l.hello.Dir), func(a limits.Ability) faultspec.Ability {
+		return faultspec.Ability{Name: limitAbilities[a.Resource], How: a.How, Why: a.Why}
 	})
 }
 

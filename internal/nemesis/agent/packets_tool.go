@@ -83,40 +83,40 @@ func tableName(run, node string) string {
 }
 
 // onStreams has the abilities on links, or why they are missing.
-var onStreams = map[string]Ability{
-	PacketDelay:   {How: "link proxies"},
-	PacketRate:    {How: "link proxies"},
-	PacketReset:   {How: "link proxies"},
-	PacketLoss:    {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
-	PacketCorrupt: {How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data"},
-	PacketDuplicate: {
+var onStreams = map[string]faultspec.Ability{
+	faultspec.PacketDelay:   {How: "link proxies"},
+	faultspec.PacketRate:    {How: "link proxies"},
+	faultspec.PacketReset:   {How: "link proxies"},
+	faultspec.PacketLoss:    {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
+	faultspec.PacketCorrupt: {How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data"},
+	faultspec.PacketDuplicate: {
 		Why:  "links transport streams, which have no duplicates: use a cluster of containers or hosts",
 		Lack: faultspec.ClusterLacks,
 	},
-	PacketReorder: {
+	faultspec.PacketReorder: {
 		Why:  "links transport streams, which keep their order: use jitter, or a cluster of containers or hosts",
 		Lack: faultspec.ClusterLacks,
 	},
 	faultspec.PacketGarble: {How: "link proxies"},
 }
 
-func (p *packetTool) survey(context.Context) []Ability {
-	var abilities []Ability
+func (p *packetTool) survey(context.Context) []faultspec.Ability {
+	var abilities []faultspec.Ability
 	for _, name := range []string{
-		PacketDelay, PacketLoss, PacketDuplicate, PacketReorder, PacketCorrupt, PacketRate, PacketReset,
+		faultspec.PacketDelay, faultspec.PacketLoss, faultspec.PacketDuplicate, faultspec.PacketReorder, faultspec.PacketCorrupt, faultspec.PacketRate, faultspec.PacketReset,
 		faultspec.PacketGarble,
 	} {
-		ability := Ability{}
+		ability := faultspec.Ability{}
 		switch {
 		case p.proxy != nil:
 			ability = onStreams[name]
-		case name == PacketReset:
+		case name == faultspec.PacketReset:
 			ability.Why = "only link proxies reset connections: use a local cluster, and no one-address"
 			ability.Lack = faultspec.ClusterLacks
 		case name == faultspec.PacketGarble:
 			ability.Why = "only link proxies change the data of a stream: use a local cluster, and no one-address"
 			ability.Lack = faultspec.ClusterLacks
-		case p.shaper != nil && name == PacketDuplicate && p.shaper.CheckDuplicates() != nil:
+		case p.shaper != nil && name == faultspec.PacketDuplicate && p.shaper.CheckDuplicates() != nil:
 			ability.Why = p.shaper.CheckDuplicates().Error()
 		case p.shaper != nil:
 			ability.How = p.shaper.How()
@@ -130,7 +130,7 @@ func (p *packetTool) survey(context.Context) []Ability {
 }
 
 // shape handles the request with that ID.
-func (p *packetTool) shape(id uint64, pairs []ShapedPair) (ShapeReply, error) {
+func (p *packetTool) shape(id uint64, pairs []faultspec.ShapedPair) (ShapeReply, error) {
 	for _, pair := range pairs {
 		for _, name := range []string{pair.From, pair.To} {
 			if !p.known[name] {
@@ -159,8 +159,8 @@ func (p *packetTool) shape(id uint64, pairs []ShapedPair) (ShapeReply, error) {
 	return reply, err
 }
 
-func (p *packetTool) shapePackets(pairs []ShapedPair) (ShapeReply, error) {
-	shapes := make(map[netip.Addr]packets.Shape)
+func (p *packetTool) shapePackets(pairs []faultspec.ShapedPair) (ShapeReply, error) {
+	shapes := make(map[netip.Addr]faultspec.Shape)
 	for _, pair := range pairs {
 		if pair.To == p.node {
 			shapes[p.peers[pair.From]] = pair.Shape
@@ -173,12 +173,12 @@ func (p *packetTool) shapePackets(pairs []ShapedPair) (ShapeReply, error) {
 	counts := p.shaper.Counts()
 	for name, address := range p.peers {
 		if count, shaped := counts[address]; shaped {
-			reply.Counts = append(reply.Counts, ShapedCount{Pair{From: name, To: p.node}, count})
+			reply.Counts = append(reply.Counts, ShapedCount{faultspec.Pair{From: name, To: p.node}, count})
 		}
 	}
 	unread, err := p.shaper.Unread()
 	if unread > 0 {
-		reply.Counts = append(reply.Counts, ShapedCount{Pair{To: p.node}, packets.Count{Unread: unread}})
+		reply.Counts = append(reply.Counts, ShapedCount{faultspec.Pair{To: p.node}, faultspec.Count{Unread: unread}})
 	}
 	return reply, err
 }
@@ -203,21 +203,21 @@ func (p *packetTool) alias(aliases map[netip.Addr]string) error {
 	return p.shaper.Alias(sources)
 }
 
-func (p *packetTool) shapeStreams(pairs []ShapedPair) (ShapeReply, error) {
-	shapes := make(map[Pair]packets.Shape)
+func (p *packetTool) shapeStreams(pairs []faultspec.ShapedPair) (ShapeReply, error) {
+	shapes := make(map[faultspec.Pair]faultspec.Shape)
 	for _, pair := range pairs {
 		if pair.Shape.Duplicate > 0 || pair.Shape.Reorder > 0 {
-			return ShapeReply{}, fmt.Errorf("shape %s to %s: %s", pair.From, pair.To, onStreams[PacketReorder].Why)
+			return ShapeReply{}, fmt.Errorf("shape %s to %s: %s", pair.From, pair.To, onStreams[faultspec.PacketReorder].Why)
 		}
 		shapes[pair.Pair] = pair.Shape
 	}
-	p.proxy.ShapeStreams(func(from, to string) (packets.Shape, bool) {
-		shape, shaped := shapes[Pair{From: from, To: to}]
+	p.proxy.ShapeStreams(func(from, to string) (faultspec.Shape, bool) {
+		shape, shaped := shapes[faultspec.Pair{From: from, To: to}]
 		return shape, shaped
 	})
 	reply := ShapeReply{}
 	for _, shaped := range p.proxy.Counts() {
-		reply.Counts = append(reply.Counts, ShapedCount{Pair{From: shaped.From, To: shaped.To}, shaped.Count})
+		reply.Counts = append(reply.Counts, ShapedCount{faultspec.Pair{From: shaped.From, To: shaped.To}, shaped.Count})
 	}
 	return reply, nil
 }
@@ -226,7 +226,7 @@ func (p *packetTool) started(context.Context, clusters.Process, *tree.Program) e
 
 func (p *packetTool) heal(context.Context) error {
 	if p.proxy != nil {
-		p.proxy.ShapeStreams(func(string, string) (packets.Shape, bool) { return packets.Shape{}, false })
+		p.proxy.ShapeStreams(func(string, string) (faultspec.Shape, bool) { return faultspec.Shape{}, false })
 	}
 	if p.shaper != nil {
 		return p.shaper.Close()

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/proctest"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
@@ -22,12 +22,12 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 			})
 			for _, ability := range must(s, Survey{}).Abilities {
 				// Only link proxies reset connections and change streams.
-				if strings.HasPrefix(ability.Name, "packet.") && (ability.How == "") != (ability.Name == PacketReset || ability.Name == "packet.garble") {
+				if strings.HasPrefix(ability.Name, "packet.") && (ability.How == "") != (ability.Name == faultspec.PacketReset || ability.Name == "packet.garble") {
 					t.Fatalf("%+v", ability)
 				}
 			}
-			all := packets.Shape{Loss: 1}
-			lossy := Shape{Pairs: []ShapedPair{{From: "n2", To: "n1", Shape: all}, {From: "n1", To: "n2", Shape: all}}}
+			all := faultspec.Shape{Loss: 1}
+			lossy := Shape{Pairs: []faultspec.ShapedPair{{From: "n2", To: "n1", Shape: all}, {From: "n1", To: "n2", Shape: all}}}
 			must(s, lossy)
 			if got := datagrams(t, a.peer, a.self, 5, 0); got != 0 {
 				t.Errorf("%d datagrams arrived of a peer whose packets are all lost", got)
@@ -39,11 +39,11 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 				counts := must(s, lossy).Counts
 				return len(counts) > 0 && counts[0].Count.Seen >= 5
 			})
-			if got := must(s, lossy).Counts; len(got) != 1 || got[0] != (ShapedCount{Pair{From: "n2", To: "n1"}, packets.Count{Seen: 5, Lost: 5}}) {
+			if got := must(s, lossy).Counts; len(got) != 1 || got[0] != (ShapedCount{faultspec.Pair{From: "n2", To: "n1"}, faultspec.Count{Seen: 5, Lost: 5}}) {
 				t.Errorf("counts %+v", got)
 			}
 			// A partition over it, and its heal, leave the shape in force.
-			must(s, Block{Pairs: []Pair{{From: "n2", To: "n1"}}})
+			must(s, Block{Pairs: []faultspec.Pair{{From: "n2", To: "n1"}}})
 			must(s, Block{})
 			if got := datagrams(t, a.peer, a.self, 5, 0); got != 0 {
 				t.Errorf("%d datagrams arrived after the heal of a partition", got)
@@ -52,7 +52,7 @@ func TestAnAgentShapesWhatItsPeersSendAndHealsIt(t *testing.T) {
 			if got := datagrams(t, a.peer, a.self, 5, 5); got != 5 {
 				t.Errorf("%d of 5 arrive after the heal", got)
 			}
-			if r := s.call(Shape{Pairs: []ShapedPair{{From: "n9", To: "n1", Shape: all}}}); !strings.Contains(r.Error, `unknown node "n9"`) {
+			if r := s.call(Shape{Pairs: []faultspec.ShapedPair{{From: "n9", To: "n1", Shape: all}}}); !strings.Contains(r.Error, `unknown node "n9"`) {
 				t.Errorf("a node that is not known: %q", r.Error)
 			}
 			must(s, lossy)
@@ -76,7 +76,7 @@ func TestAShapeThatWasOvertakenIsRefused(t *testing.T) {
 	if _, err := p.shape(2, nil); err != nil {
 		t.Fatal(err)
 	}
-	_, err := p.shape(1, []ShapedPair{{From: "n2", To: "n1", Shape: packets.Shape{Delay: time.Second}}})
+	_, err := p.shape(1, []faultspec.ShapedPair{{From: "n2", To: "n1", Shape: faultspec.Shape{Delay: time.Second}}})
 	if err == nil || !strings.Contains(err.Error(), "overtaken") || len(p.shaper.Counts()) != 0 {
 		t.Errorf("%v, shaped %v", err, p.shaper.Counts())
 	}
@@ -87,7 +87,7 @@ func TestPeersOfOneAddressCannotBeShaped(t *testing.T) {
 	if p.shaper != nil || !strings.Contains(p.why.Error(), "n1 and n2 share the address "+netip.MustParseAddr("127.0.0.1").String()) {
 		t.Errorf("%v", p.why)
 	}
-	if _, err := p.shape(1, []ShapedPair{{From: "n2", To: "n1", Shape: packets.Shape{Loss: 1}}}); err == nil {
+	if _, err := p.shape(1, []faultspec.ShapedPair{{From: "n2", To: "n1", Shape: faultspec.Shape{Loss: 1}}}); err == nil {
 		t.Error("a shape without a shaper was accepted")
 	}
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 )
 
 // Version is the version of this protocol, which the controller and the agent must share. It rises whenever a request,
@@ -94,7 +93,7 @@ type Survey struct{}
 
 // SurveyReply answers Survey.
 type SurveyReply struct {
-	Abilities []Ability `json:"abilities"`
+	Abilities []faultspec.Ability `json:"abilities"`
 }
 
 // Start starts a process, or restarts it after it has ended.
@@ -193,11 +192,8 @@ type AsideReply struct {
 // agent gets the complete list and does its own part in one atomic step. A Block with a lower request ID than an
 // earlier one is rejected, since a newer one has overtaken it.
 type Block struct {
-	Pairs []Pair `json:"pairs"`
+	Pairs []faultspec.Pair `json:"pairs"`
 }
-
-// Pair is one direction between two nodes, or between a node and [clusters.Client].
-type Pair = faultspec.Pair
 
 // Linked asks which nodes have connected over a link.
 type Linked struct{}
@@ -215,7 +211,7 @@ type BlockReply struct {
 
 // Dropped is how much of what a pair's From sent did not reach its To: packets (nftables) or bytes (proxy).
 type Dropped struct {
-	Pair
+	faultspec.Pair
 	Amount uint64 `json:"amount"`
 }
 
@@ -223,11 +219,8 @@ type Dropped struct {
 // heals all. Each agent gets the complete list and does its own part. Repeating a list changes nothing, and returns the
 // present counts. As with Block, a Shape that a newer one has overtaken is rejected.
 type Shape struct {
-	Pairs []ShapedPair `json:"pairs"`
+	Pairs []faultspec.ShapedPair `json:"pairs"`
 }
-
-// ShapedPair is one direction between two nodes, with what happens to its packets.
-type ShapedPair = faultspec.ShapedPair
 
 // ShapeReply answers Shape.
 type ShapeReply struct {
@@ -238,8 +231,8 @@ type ShapeReply struct {
 
 // ShapedCount counts what was done to the packets of a pair, or on a link to the chunks of its streams.
 type ShapedCount struct {
-	Pair
-	Count packets.Count `json:"count"`
+	faultspec.Pair
+	Count faultspec.Count `json:"count"`
 }
 
 // Probe sends a few UDP datagrams with the nonce to each peer.

@@ -3,12 +3,14 @@ package agent
 import (
 	"errors"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Reset resets the connections between these pairs of nodes, so that what a cut holds of them is lost. Only a node
 // behind link proxies can do that.
 type Reset struct {
-	Pairs []Pair `json:"pairs"`
+	Pairs []faultspec.Pair `json:"pairs"`
 }
 
 // ResetReply answers Reset.
@@ -21,6 +23,6 @@ func (r Reset) handle(a *agent, _ uint64) (ResetReply, error) {
 	if !isProxy {
 		return ResetReply{}, errors.New("reset: only link proxies reset connections")
 	}
-	isNamed := func(from, to string) bool { return slices.Contains(r.Pairs, Pair{From: from, To: to}) }
+	isNamed := func(from, to string) bool { return slices.Contains(r.Pairs, faultspec.Pair{From: from, To: to}) }
 	return ResetReply{b.proxy.Reset(isNamed)}, nil
 }

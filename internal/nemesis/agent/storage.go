@@ -13,15 +13,12 @@ type Storage struct {
 	Process string `json:"process"`
 }
 
-// StorageReply answers Storage.
-type StorageReply = storage.Report
-
 func (s *Storage) validate() error { return validateName("process", s.Process) }
 
-func (s Storage) handle(a *agent, _ uint64) (StorageReply, error) {
+func (s Storage) handle(a *agent, _ uint64) (storage.Report, error) {
 	tracker := a.trackers.find(s.Process)
 	if tracker == nil {
-		return StorageReply{}, fmt.Errorf("%s was not started with a data directory", s.Process)
+		return storage.Report{}, fmt.Errorf("%s was not started with a data directory", s.Process)
 	}
 	var open []string
 	if l := a.supervisor.running(s.Process); l != nil {

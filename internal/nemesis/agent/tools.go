@@ -10,24 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
-// Names of abilities. A fault declares which of them it needs.
-const (
-	Partitions = faultspec.Partitions
-	Clients    = faultspec.Clients   // cut from the checker's clients
-	Processes  = "processes"         // start, kill, pause: every agent has it
-	DataFiles  = faultspec.DataFiles // change them while the process is down: every agent has it
-
-	PacketDelay     = faultspec.PacketDelay
-	PacketLoss      = faultspec.PacketLoss
-	PacketDuplicate = faultspec.PacketDuplicate
-	PacketReorder   = faultspec.PacketReorder
-	PacketCorrupt   = faultspec.PacketCorrupt
-	PacketReset     = faultspec.PacketReset
-	PacketRate      = faultspec.PacketRate
-)
-
-// Ability is something that an agent can do on its node, or the reason why it cannot.
-type Ability = faultspec.Ability
+// Processes is the ability to start, kill and pause, which every agent has. Package faultspec names the others.
+const Processes = "processes"
 
 // rememberSuccess returns a function that calls try until that has succeeded once. The sessions of a process are on the
 // same host, so they need not all try a mechanism. A failure may come from the load of that host.
@@ -51,7 +35,7 @@ func rememberSuccess(try func() (how string, err error)) func() (string, error) 
 // tool injects one kind of fault on the node. It handles several requests at the same time.
 type tool interface {
 	// survey returns what the tool can do here, without any side effect.
-	survey(ctx context.Context) []Ability
+	survey(ctx context.Context) []faultspec.Ability
 	// started is called whenever a process was started, before that is reported. Faults that are active for the process
 	// apply to the new one too.
 	started(ctx context.Context, spec clusters.Process, program *tree.Program) error

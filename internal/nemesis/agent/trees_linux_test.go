@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
@@ -248,7 +249,7 @@ func TestAFaultThatWouldMissTheServerIsAnError(t *testing.T) {
 	must(s, Serving{Process: "db", Ports: []int{outside.Addr().(*net.TCPAddr).Port}})
 	for _, c := range []struct{ fault, heal any }{
 		{Limits{"db", limits.Limit{Files: 5}}, Limits{Process: "db"}},
-		{Clock{"db", []ClockLayer{{ID: "1"}}}, Clock{Process: "db"}},
+		{Clock{"db", []faultspec.ClockLayer{{ID: "1"}}}, Clock{Process: "db"}},
 		{Signal{Process: "db", Signal: "stop"}, Signal{Process: "db", Signal: "cont"}},
 		{Signal{Process: "db", Signal: "kill"}, Start{s.process("sleep", "1000")}},
 	} {
@@ -266,8 +267,8 @@ func TestClockFaultsReachAServerBehindAnyStartScript(t *testing.T) {
 		t.Skipf("no clock faults: %v", err)
 	}
 	forEachWrapper(t, func(t *testing.T, w *wrapped) {
-		jump := ClockLayer{ID: "1", Realtime: ClockShift{Jump: 5 * time.Hour, Rate: 1}, Monotonic: ClockShift{Rate: 1}}
-		if reply := must(w.session, Clock{"db", []ClockLayer{jump}}); reply.Pid != w.pid || w.clockOffset() != 5*time.Hour {
+		jump := faultspec.ClockLayer{ID: "1", Realtime: faultspec.ClockShift{Jump: 5 * time.Hour, Rate: 1}, Monotonic: faultspec.ClockShift{Rate: 1}}
+		if reply := must(w.session, Clock{"db", []faultspec.ClockLayer{jump}}); reply.Pid != w.pid || w.clockOffset() != 5*time.Hour {
 			t.Errorf("%+v; the server, pid %d, is ahead by %s", reply, w.pid, w.clockOffset())
 		}
 		w.mustSignal("kill")

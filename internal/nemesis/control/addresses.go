@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
@@ -17,7 +18,7 @@ func (c *Controller) followAddresses(ctx, lifetime context.Context) error {
 		return err
 	}
 	c.following.Go(func() {
-		for Sleep(lifetime, c.options.Ping) {
+		for wait.Sleep(lifetime, c.options.Ping) {
 			aliases, _ = c.shareAliases(lifetime, aliases) // the next round retries; a session reports its own loss
 		}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
@@ -20,7 +21,7 @@ type clientProber interface {
 	// send begins a round.
 	send(nonce uint64) error
 	// collect adds the results of the round to found, which has those of the nodes.
-	collect(nonce uint64, expected func(agent.Pair) bool, found *Probed)
+	collect(nonce uint64, expected func(faultspec.Pair) bool, found *Probed)
 	close()
 }
 
@@ -112,12 +113,12 @@ func (d *datagrams) send(nonce uint64) error {
 	return nil
 }
 
-func (d *datagrams) collect(nonce uint64, _ func(agent.Pair) bool, found *Probed) {
+func (d *datagrams) collect(nonce uint64, _ func(faultspec.Pair) bool, found *Probed) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for node, last := range d.arrived {
 		if last == nonce {
-			found.Arrived[agent.Pair{From: node, To: clusters.Client}] = true
+			found.Arrived[faultspec.Pair{From: node, To: clusters.Client}] = true
 		}
 	}
 }
@@ -198,12 +199,12 @@ func (p *connections) dial(address string) {
 }
 
 // collect decides by the connections, and by what the nodes have dropped.
-func (p *connections) collect(_ uint64, expected func(agent.Pair) bool, found *Probed) {
+func (p *connections) collect(_ uint64, expected func(faultspec.Pair) bool, found *Probed) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	found.Unexplained = nil
 	for _, node := range p.nodes {
-		request, answer := agent.Pair{From: clusters.Client, To: node}, agent.Pair{From: node, To: clusters.Client}
+		request, answer := faultspec.Pair{From: clusters.Client, To: node}, faultspec.Pair{From: node, To: clusters.Client}
 		some, all := false, true
 		for _, address := range p.addresses[node] {
 			some, all = some || p.reached[address], all && p.reached[address]

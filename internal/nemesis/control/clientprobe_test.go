@@ -5,29 +5,29 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestSilenceWithoutDroppedPacketsIsUnexplained(t *testing.T) {
-	request, answer := agent.Pair{From: clusters.Client, To: "n1"}, agent.Pair{From: "n1", To: clusters.Client}
+	request, answer := faultspec.Pair{From: clusters.Client, To: "n1"}, faultspec.Pair{From: "n1", To: clusters.Client}
 	for name, c := range map[string]struct {
-		cut         []agent.Pair
-		dropped     map[agent.Pair]uint64
+		cut         []faultspec.Pair
+		dropped     map[faultspec.Pair]uint64
 		arrived     bool // the request
 		unprobed    bool // the answer
-		unexplained []agent.Pair
+		unexplained []faultspec.Pair
 	}{
-		"requests, counted":     {[]agent.Pair{request}, map[agent.Pair]uint64{request: 1}, false, true, nil},
-		"requests, not counted": {[]agent.Pair{request}, nil, false, true, []agent.Pair{request}},
-		"answers, counted":      {[]agent.Pair{answer}, map[agent.Pair]uint64{answer: 1}, true, false, nil},
-		"answers, not counted":  {[]agent.Pair{answer}, nil, false, false, []agent.Pair{answer}},
-		"both, counted":         {[]agent.Pair{request, answer}, map[agent.Pair]uint64{request: 1, answer: 1}, false, false, nil},
-		"both, answers only":    {[]agent.Pair{request, answer}, map[agent.Pair]uint64{answer: 1}, false, false, []agent.Pair{request}},
+		"requests, counted":     {[]faultspec.Pair{request}, map[faultspec.Pair]uint64{request: 1}, false, true, nil},
+		"requests, not counted": {[]faultspec.Pair{request}, nil, false, true, []faultspec.Pair{request}},
+		"answers, counted":      {[]faultspec.Pair{answer}, map[faultspec.Pair]uint64{answer: 1}, true, false, nil},
+		"answers, not counted":  {[]faultspec.Pair{answer}, nil, false, false, []faultspec.Pair{answer}},
+		"both, counted":         {[]faultspec.Pair{request, answer}, map[faultspec.Pair]uint64{request: 1, answer: 1}, false, false, nil},
+		"both, answers only":    {[]faultspec.Pair{request, answer}, map[faultspec.Pair]uint64{answer: 1}, false, false, []faultspec.Pair{request}},
 		"nothing":               {nil, nil, false, false, nil},
 	} {
 		p := &connections{nodes: []string{"n1"}, addresses: map[string][]string{"n1": {"a", "b"}}, reached: map[string]bool{}}
-		found := Probed{Arrived: make(map[agent.Pair]bool), Unprobed: make(map[agent.Pair]bool), Dropped: c.dropped}
-		expected := func(pair agent.Pair) bool { return !slices.Contains(c.cut, pair) }
+		found := Probed{Arrived: make(map[faultspec.Pair]bool), Unprobed: make(map[faultspec.Pair]bool), Dropped: c.dropped}
+		expected := func(pair faultspec.Pair) bool { return !slices.Contains(c.cut, pair) }
 		p.collect(0, expected, &found)
 		if found.Arrived[request] != c.arrived || found.Arrived[answer] || found.Unprobed[answer] != c.unprobed || !slices.Equal(found.Unexplained, c.unexplained) {
 			t.Errorf("%s: %+v", name, found)

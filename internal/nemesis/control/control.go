@@ -22,9 +22,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
@@ -39,7 +38,7 @@ type Controller struct {
 	lifetime  context.Context    // of the attached sessions
 	cancel    context.CancelFunc // ends the attached sessions
 	blocking  sync.Mutex         // Blocks and Shapes follow one another on all nodes
-	cut       []agent.Pair       // of the last Block; guarded by blocking
+	cut       []faultspec.Pair   // of the last Block; guarded by blocking
 	probes    atomic.Uint64      // see Probes
 	tcp       bool               // probes also use TCP
 	following sync.WaitGroup     // see followAddresses
@@ -313,9 +312,9 @@ func (c *Controller) Nodes() []string { return c.cluster.Nodes() }
 func (c *Controller) Mechanism(node string) string { return c.agents[node].Load().mechanism }
 
 // Survey returns the abilities of each node.
-func (c *Controller) Survey(ctx context.Context) (map[string][]agent.Ability, error) {
+func (c *Controller) Survey(ctx context.Context) (map[string][]faultspec.Ability, error) {
 	var mu sync.Mutex
-	abilities := make(map[string][]agent.Ability)
+	abilities := make(map[string][]faultspec.Ability)
 	err := c.everywhere(func(node string) error {
 		reply, err := Call(ctx, c, node, agent.Survey{})
 		mu.Lock()
@@ -363,12 +362,12 @@ func (c *Controller) Run(ctx context.Context, node, process string, argv []strin
 
 // Block cuts exactly these pairs, on all nodes in parallel. It returns what the cut before has dropped of each pair, in
 // packets or bytes, depending on the mechanism. After an error some nodes may have made the change.
-func (c *Controller) Block(ctx context.Context, pairs []agent.Pair) (map[agent.Pair]uint64, error) {
+func (c *Controller) Block(ctx context.Context, pairs []faultspec.Pair) (map[faultspec.Pair]uint64, error) {
 	c.blocking.Lock()
 	defer c.blocking.Unlock()
 	c.cut = pairs
 	var mu sync.Mutex
-	dropped := make(map[agent.Pair]uint64)
+	dropped := make(map[faultspec.Pair]uint64)
 	err := c.everywhere(func(node string) error {
 		reply, err := Call(ctx, c, node, agent.Block{Pairs: pairs})
 		mu.Lock()
@@ -406,11 +405,11 @@ func (c *Controller) Linked(ctx context.Context) (bool, error) {
 
 // Shape delays, drops or changes the packets of exactly these pairs, on all nodes in parallel. It returns what was
 // counted of each pair since the agents began. After an error some nodes may have made the change.
-func (c *Controller) Shape(ctx context.Context, pairs []agent.ShapedPair) (map[agent.Pair]packets.Count, error) {
+func (c *Controller) Shape(ctx context.Context, pairs []faultspec.ShapedPair) (map[faultspec.Pair]faultspec.Count, error) {
 	c.blocking.Lock()
 	defer c.blocking.Unlock()
 	var mu sync.Mutex
-	counts := make(map[agent.Pair]packets.Count)
+	counts := make(map[faultspec.Pair]faultspec.Count)
 	err := c.everywhere(func(node string) error {
 		reply, err := Call(ctx, c, node, agent.Shape{Pairs: pairs})
 		mu.Lock()
@@ -425,7 +424,7 @@ func (c *Controller) Shape(ctx context.Context, pairs []agent.ShapedPair) (map[a
 
 // add adds the counts of one agent to those of others: with link proxies, what a node sends is held back by the agents
 // of the receivers, and what it answers by its own.
-func add(sum map[agent.Pair]uint64, dropped []agent.Dropped) {
+func add(sum map[faultspec.Pair]uint64, dropped []agent.Dropped) {
 	for _, d := range dropped {
 		sum[d.Pair] += d.Amount
 	}
@@ -467,11 +466,4 @@ func callWithin[A any](
 }
 
 // everywhere calls do for all nodes in parallel.
-func (c *Controller) everywhere(do func(node string) error) error { return Parallel(c.Nodes(), do) }
-
-// Parallel calls do for several nodes at the same time, waits for all, and returns their errors in the order of the
-// nodes.
-func Parallel(nodes []string, do func(node string) error) error { return each.Do(nodes, do) }
-
-// Sleep waits for d, and reports whether ctx is still live.
-func Sleep(ctx context.Context, d time.Duration) bool { return wait.Sleep(ctx, d) }
+func (c *Controller) everywhere(do func(node string) error) error { return each.Do(c.Nodes(), do) }

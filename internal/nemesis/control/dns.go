@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
@@ -22,7 +23,7 @@ func (c *Controller) HideNames(ctx context.Context, node string, hidden bool) (s
 	for _, other := range c.Nodes() {
 		want := other == node || !hidden // its own name shows that the agent answers
 		for c.resolves(ctx, node, other) != want {
-			if !Sleep(ctx, resolvePoll) {
+			if !wait.Sleep(ctx, resolvePoll) {
 				return "", fmt.Errorf("the resolver of %s has not noticed the change for %s: %w", node, other, ctx.Err())
 			}
 		}

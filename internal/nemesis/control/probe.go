@@ -8,18 +8,20 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
 // Probed is the result of probes over pairs of nodes, and of nodes and clients.
 type Probed struct {
-	Arrived map[agent.Pair]bool
+	Arrived map[faultspec.Pair]bool
 	// Unprobed are pairs that cannot be probed since the other direction is cut: nodes send to clients only answers.
-	Unprobed map[agent.Pair]bool
+	Unprobed map[faultspec.Pair]bool
 	// Unexplained are cut pairs over which nothing arrived, although nothing was dropped.
-	Unexplained []agent.Pair
+	Unexplained []faultspec.Pair
 	// Dropped is what the present Block has dropped so far, as [Controller.Block] returns it.
-	Dropped map[agent.Pair]uint64
+	Dropped map[faultspec.Pair]uint64
 	// TCPPort is the port of probes if they used TCP besides UDP; otherwise 0.
 	TCPPort int
 }
@@ -37,8 +39,8 @@ const LossyRound = 40 * time.Millisecond
 // probing is one [Controller.Probe].
 type probing struct {
 	*Controller
-	pairs    []agent.Pair
-	expected func(agent.Pair) bool
+	pairs    []faultspec.Pair
+	expected func(faultspec.Pair) bool
 	clients  clientProber // nil where no pair concerns clients
 	found    Probed
 	nonce    uint64                       // the same in all rounds, so that a late probe counts in the next
@@ -46,10 +48,10 @@ type probing struct {
 	knocks   map[string]map[string]uint64 // of each node, when it was first asked
 }
 
-func (c *Controller) newProbing(pairs []agent.Pair, expected func(agent.Pair) bool) *probing {
+func (c *Controller) newProbing(pairs []faultspec.Pair, expected func(faultspec.Pair) bool) *probing {
 	return &probing{
 		Controller: c, pairs: pairs, expected: expected, nonce: rand.Uint64(), every: probeRound,
-		found:  Probed{Arrived: make(map[agent.Pair]bool), Unprobed: make(map[agent.Pair]bool)},
+		found:  Probed{Arrived: make(map[faultspec.Pair]bool), Unprobed: make(map[faultspec.Pair]bool)},
 		knocks: make(map[string]map[string]uint64),
 	}
 }
@@ -57,13 +59,13 @@ func (c *Controller) newProbing(pairs []agent.Pair, expected func(agent.Pair) bo
 // udpArrives reports whether datagrams arrive between all nodes. It is called before any fault: later the silence of a
 // blocked pair would look like a partition.
 func (c *Controller) udpArrives(ctx context.Context) bool {
-	var pairs []agent.Pair
+	var pairs []faultspec.Pair
 	for _, from := range c.Nodes() {
 		for _, to := range c.Nodes() {
-			pairs = append(pairs, agent.Pair{From: from, To: to})
+			pairs = append(pairs, faultspec.Pair{From: from, To: to})
 		}
 	}
-	p := c.newProbing(pairs, func(pair agent.Pair) bool { return pair.From != pair.To })
+	p := c.newProbing(pairs, func(pair faultspec.Pair) bool { return pair.From != pair.To })
 	for range probeTime / probeRound {
 		if over, err := p.round(ctx); over || err != nil {
 			return err == nil // the first network fault reports the error
@@ -79,7 +81,7 @@ func (c *Controller) Probes() uint64 { return c.probes.Load() }
 // seconds and the slack that slow or lossy pairs need. The probes of all rounds count, so a cut that leaks is detected
 // too.
 func (c *Controller) Probe(
-	ctx context.Context, pairs []agent.Pair, expected func(agent.Pair) bool, slack time.Duration,
+	ctx context.Context, pairs []faultspec.Pair, expected func(faultspec.Pair) bool, slack time.Duration,
 ) (Probed, error) {
 	c.probes.Add(1)
 	p := c.newProbing(pairs, expected)
@@ -108,7 +110,7 @@ func (c *Controller) Probe(
 }
 
 // OfClients reports whether a pair is of a node and clients.
-func OfClients(pair agent.Pair) bool {
+func OfClients(pair faultspec.Pair) bool {
 	return pair.From == clusters.Client || pair.To == clusters.Client
 }
 
@@ -133,10 +135,10 @@ func (p *probing) round(ctx context.Context) (over bool, err error) {
 			return false, err
 		}
 		if p.complete() {
-			Sleep(ctx, leakTime)
+			wait.Sleep(ctx, leakTime)
 			return true, p.collect(ctx)
 		}
-		if !Sleep(ctx, probePoll) {
+		if !wait.Sleep(ctx, probePoll) {
 			return false, ctx.Err()
 		}
 	}
@@ -157,7 +159,7 @@ func (c *Controller) cutFrom(node string) (receivers []string) {
 
 func (p *probing) collect(ctx context.Context) error {
 	var mu sync.Mutex
-	dropped := make(map[agent.Pair]uint64)
+	dropped := make(map[faultspec.Pair]uint64)
 	err := p.everywhere(func(to string) error {
 		reply, err := Call(ctx, p.Controller, to, agent.Arrived{Nonce: p.nonce, TCP: p.tcp})
 		if err != nil {
@@ -166,14 +168,14 @@ func (p *probing) collect(ctx context.Context) error {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, from := range reply.From {
-			p.found.Arrived[agent.Pair{From: from, To: to}] = true
+			p.found.Arrived[faultspec.Pair{From: from, To: to}] = true
 		}
 		if _, asked := p.knocks[to]; !asked {
 			p.knocks[to] = reply.Knocks
 		}
 		for from, count := range reply.Knocks {
 			if count > p.knocks[to][from] {
-				p.found.Arrived[agent.Pair{From: from, To: to}] = true
+				p.found.Arrived[faultspec.Pair{From: from, To: to}] = true
 			}
 		}
 		add(dropped, reply.Dropped)
@@ -187,7 +189,7 @@ func (p *probing) collect(ctx context.Context) error {
 }
 
 func (p *probing) complete() bool {
-	missing := func(pair agent.Pair) bool {
+	missing := func(pair faultspec.Pair) bool {
 		return p.expected(pair) && !p.found.Arrived[pair] && !p.found.Unprobed[pair]
 	}
 	return !slices.ContainsFunc(p.pairs, missing) && len(p.found.Unexplained) == 0

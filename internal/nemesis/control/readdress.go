@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // MoveLimit is the time for a node to get another address, and again for its name to follow. Kubernetes replaces a pod
@@ -80,7 +82,7 @@ func (c *Controller) move(ctx context.Context, node string, process clusters.Pro
 		return fmt.Errorf("kill the idle program: %w", err)
 	}
 	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(other string) bool { return other == node })
-	return Parallel(others, func(other string) error {
+	return each.Do(others, func(other string) error {
 		hello, err := c.hello(ctx, other) // with links, each node has an address of its own for the moved one
 		if err == nil {
 			_, err = Call(ctx, c, other, agent.Moved{Node: node, Peer: hello.Peers[node]})
@@ -103,7 +105,7 @@ func (c *Controller) AwaitName(ctx context.Context, node string) (string, error)
 			if err == nil && !slices.Equal(slices.Compact(reply.Addresses), []string{want}) {
 				err = fmt.Errorf("on %s it has the addresses %v instead of %s", asked, reply.Addresses, want)
 			}
-			if err == nil || c.agents[asked].Load().isBroken() || !Sleep(ctx, resolvePoll) {
+			if err == nil || c.agents[asked].Load().isBroken() || !wait.Sleep(ctx, resolvePoll) {
 				return err
 			}
 		}

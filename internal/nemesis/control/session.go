@@ -33,9 +33,6 @@ type LostError struct {
 func (e *LostError) Error() string { return fmt.Sprintf("%s was lost: %v", e.What, e.Err) }
 func (e *LostError) Unwrap() error { return e.Err }
 
-// ErrEnded: the process had already exited, so a signal had no effect.
-var ErrEnded = stall.ErrEnded
-
 // ErrFutile matches the error of a fault that cannot take effect on a node as it is set up, whatever other faults are
 // active. For example, the node ignores the signal, or runs as a user whom the agent cannot reach.
 var ErrFutile = errors.New("the fault cannot take effect on this node")
@@ -243,7 +240,7 @@ func call[A any](ctx context.Context, s *session, r agent.Request[A]) (answer A,
 func (s *session) check(reply agent.Reply) error {
 	switch {
 	case reply.Gone:
-		return fmt.Errorf("%s: %s (%w)", s.node, reply.Error, ErrEnded)
+		return fmt.Errorf("%s: %s (%w)", s.node, reply.Error, stall.ErrEnded)
 	case reply.Futile:
 		return futileError{fmt.Errorf("%s: %s", s.node, reply.Error)}
 	case reply.StillRuns:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -93,9 +94,9 @@ func (f faults) removeRunning(ctx context.Context, node string, r Request) (stri
 
 // add adds nodes that another step has removed, so no node has to leave the cluster only to be added.
 func (f faults) add(ctx context.Context, p schedule.Planned) ([]string, error) {
-	as := Learner
+	as := faultspec.Learner
 	if p.Params["as"] == catalog.AsVoter {
-		as = Voter
+		as = faultspec.Voter
 	}
 	return each.Lines(p.Nodes, func(node string) (string, error) { return f.members.Add(ctx, node, as, requestOf(p)) })
 }

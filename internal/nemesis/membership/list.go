@@ -70,10 +70,10 @@ func notListed(node string) condition {
 }
 
 // listedAs is true for a node that is a voter or a learner, and another member than one with that ID.
-func listedAs(node string, state State, not uint64) condition {
+func listedAs(node string, state faultspec.State, not uint64) condition {
 	return func(list []clusters.Member) bool {
 		m, present := memberOf(list, node)
-		return present && m.ID != not && m.Voter == (state == Voter) && !m.Joint
+		return present && m.ID != not && m.Voter == (state == faultspec.Voter) && !m.Joint
 	}
 }
 
@@ -178,7 +178,7 @@ func (m *Members) lacksKnownMember(list []clusters.Member) bool {
 	return slices.ContainsFunc(m.names, func(name string) bool {
 		state := m.stateOf(name)
 		hasData := state.forgotten != cmp.Or(state.id, unknownMember)
-		return state.listed != Removed && hasData && notListed(name)(list)
+		return state.listed != faultspec.Removed && hasData && notListed(name)(list)
 	})
 }
 
@@ -208,11 +208,11 @@ func (m *Members) note(name string, list []clusters.Member) (state node) {
 	m.node(name, func(n *node) {
 		switch member, present := memberOf(list, name); {
 		case !present:
-			n.listed = Removed
+			n.listed = faultspec.Removed
 		case member.Voter:
-			n.listed, n.id = Voter, member.ID
+			n.listed, n.id = faultspec.Voter, member.ID
 		default:
-			n.listed, n.id = Learner, member.ID
+			n.listed, n.id = faultspec.Learner, member.ID
 		}
 		state = n.copy()
 	})

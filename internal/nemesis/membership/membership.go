@@ -63,15 +63,6 @@ type Processes interface {
 // ErrNoSystem: the system has no interface to change its members.
 var ErrNoSystem = errors.New("the system has no interface to change its members")
 
-// State is what a node is to the cluster.
-type State = faultspec.State
-
-const (
-	Voter   = faultspec.Voter
-	Learner = faultspec.Learner
-	Removed = faultspec.Removed
-)
-
 // Members are the members of the cluster, and what the active steps want them to be.
 type Members struct {
 	system    System // nil: there is none
@@ -94,8 +85,8 @@ type Members struct {
 
 // node is the state of one node.
 type node struct {
-	listed State  // by the cluster, when it was last asked
-	id     uint64 // as which member
+	listed faultspec.State // by the cluster, when it was last asked
+	id     uint64          // as which member
 	// forgotten is the member whose data was put aside; 0 while the node has its first data. From then on it is started
 	// to join, and must not run while the cluster lists it as that member: it would vote again in terms in which it has
 	// voted.
@@ -115,7 +106,7 @@ type node struct {
 // claim is what an active step wants a node to be.
 type claim struct {
 	step int
-	want State
+	want faultspec.State
 }
 
 // unknownMember stands for a member that was never listed.
@@ -142,11 +133,11 @@ func New(
 func (m *Members) Supported() bool { return m.system != nil }
 
 // wanted returns what the node should be, and the step that decides it; 0 for none.
-func (n *node) wanted() (State, int) {
+func (n *node) wanted() (faultspec.State, int) {
 	if last := len(n.claims) - 1; last >= 0 {
 		return n.claims[last].want, n.claims[last].step
 	}
-	return Voter, 0
+	return faultspec.Voter, 0
 }
 
 // hasJoined reports whether the node can take part in a majority as a member. One that was added without data may first
@@ -156,7 +147,7 @@ func (n *node) hasJoined(id uint64) bool {
 }
 
 // claim adds the claim of a step, or changes it.
-func (n *node) claim(step int, want State) {
+func (n *node) claim(step int, want faultspec.State) {
 	for i := range n.claims {
 		if n.claims[i].step == step {
 			n.claims[i].want = want
@@ -189,7 +180,7 @@ func (m *Members) stateOf(name string) (state node) {
 func (m *Members) WantedRemoved(name string) bool {
 	state := m.stateOf(name)
 	want, _ := state.wanted()
-	return want == Removed
+	return want == faultspec.Removed
 }
 
 // NoteRestart records that a process was restarted.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -97,16 +98,16 @@ func TestANodeIsBroughtToWhatTheLatestStepWants(t *testing.T) {
 		joint bool
 		want  action
 	}{
-		{"a voter that nobody claims", node{listed: Voter, id: 5}, false, run},
-		{"a voter whose vote changes", node{listed: Voter, id: 5}, true, awaitJoint},
-		{"a voter to remove", node{listed: Voter, id: 5, claims: []claim{{1, Removed}}}, false, remove},
-		{"a removed node to remove", node{listed: Removed, id: 5, claims: []claim{{1, Removed}}}, false, remove},
-		{"a voter to demote", node{listed: Voter, id: 5, claims: []claim{{1, Learner}}}, false, runAndNotVote},
-		{"a learner that nobody claims", node{listed: Learner, id: 5}, false, runAndVote},
-		{"a learner that an earlier step wants removed", node{listed: Learner, id: 5, claims: []claim{{1, Removed}, {2, Learner}}}, false, run},
-		{"a removed node that nobody claims", node{listed: Removed, id: 5, forgotten: 5}, false, add},
-		{"a voter without its data", node{listed: Voter, id: 5, forgotten: 5}, false, replaceMember},
-		{"a voter that has joined again", node{listed: Voter, id: 6, forgotten: 5}, false, run},
+		{"a voter that nobody claims", node{listed: faultspec.Voter, id: 5}, false, run},
+		{"a voter whose vote changes", node{listed: faultspec.Voter, id: 5}, true, awaitJoint},
+		{"a voter to remove", node{listed: faultspec.Voter, id: 5, claims: []claim{{1, faultspec.Removed}}}, false, remove},
+		{"a removed node to remove", node{listed: faultspec.Removed, id: 5, claims: []claim{{1, faultspec.Removed}}}, false, remove},
+		{"a voter to demote", node{listed: faultspec.Voter, id: 5, claims: []claim{{1, faultspec.Learner}}}, false, runAndNotVote},
+		{"a learner that nobody claims", node{listed: faultspec.Learner, id: 5}, false, runAndVote},
+		{"a learner that an earlier step wants removed", node{listed: faultspec.Learner, id: 5, claims: []claim{{1, faultspec.Removed}, {2, faultspec.Learner}}}, false, run},
+		{"a removed node that nobody claims", node{listed: faultspec.Removed, id: 5, forgotten: 5}, false, add},
+		{"a voter without its data", node{listed: faultspec.Voter, id: 5, forgotten: 5}, false, replaceMember},
+		{"a voter that has joined again", node{listed: faultspec.Voter, id: 6, forgotten: 5}, false, run},
 	} {
 		if got := c.node.next(c.joint, clusters.MemberLimits{}); got != c.want {
 			t.Errorf("%s: action %d, want %d", c.what, got, c.want)
@@ -273,7 +274,7 @@ func TestAPromotionIsNotUndoneInASystemThatCannotDemote(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			system := limitedViews{views{"n1": five, "n2": five, "n3": five}, clusters.MemberLimits{NoDemotion: noDemotion}}
 			m := New(system, fiveNodes, new(stubs), func(context.Context, string) error { return nil })
-			m.nodes["n5"].claims = []claim{{1, Learner}, {2, Voter}}
+			m.nodes["n5"].claims = []claim{{1, faultspec.Learner}, {2, faultspec.Voter}}
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			_, releaseErr := m.Release(ctx, "n5", Request{Step: 2})
@@ -307,7 +308,7 @@ func TestANodeRunsIfItsAdditionTakesEffectAfterItsStepHasEnded(t *testing.T) {
 			_, removeErr := m.Remove(t.Context(), "n5", Request{Step: removal})
 			patience, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			_, addErr := m.Add(patience, "n5", Voter, Request{Step: addition})
+			_, addErr := m.Add(patience, "n5", faultspec.Voter, Request{Step: addition})
 			_, undoErr := m.Release(t.Context(), "n5", Request{Step: addition})
 			if removeErr != nil || addErr == nil || undoErr != nil {
 				t.Fatal(removeErr, addErr, undoErr)

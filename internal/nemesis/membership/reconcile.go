@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 )
 
@@ -41,15 +42,15 @@ func (n *node) next(joint bool, limits clusters.MemberLimits) action {
 	switch {
 	case joint:
 		return awaitJoint
-	case want == Removed:
+	case want == faultspec.Removed:
 		return remove
-	case n.listed == Removed:
+	case n.listed == faultspec.Removed:
 		return add
 	case n.id == n.forgotten:
 		return replaceMember
 	case n.listed == want:
 		return run
-	case want == Voter:
+	case want == faultspec.Voter:
 		return runAndVote
 	case limits.NoDemotion: // its promotion cannot be undone
 		return run
@@ -144,7 +145,7 @@ func (m *Members) startOthers(ctx context.Context, name string, list []clusters.
 		if other == name || step == 0 || m.processes.DownBy(other) != step {
 			continue
 		}
-		if state := m.note(other, list); state.listed == Removed || state.id == state.forgotten {
+		if state := m.note(other, list); state.listed == faultspec.Removed || state.id == state.forgotten {
 			continue
 		}
 		if err := m.processes.Restart(ctx, other, step); err != nil {
@@ -255,16 +256,16 @@ func (m *Members) replace(ctx context.Context, name string, forgotten uint64, r 
 		return err
 	}
 	add := clusters.MemberChange{Op: clusters.AddVoter, Node: name}
-	_, err := m.change(ctx, "a new "+name, listedAs(name, Voter, forgotten), remove, add)
+	_, err := m.change(ctx, "a new "+name, listedAs(name, faultspec.Voter, forgotten), remove, add)
 	return err
 }
 
 // changeVote promotes a learner, or demotes a voter.
 func (m *Members) changeVote(ctx context.Context, promote bool, r Request, o *outcome) error {
-	name, op, state := o.after.Node, clusters.PromoteMember, Voter
+	name, op, state := o.after.Node, clusters.PromoteMember, faultspec.Voter
 	err := m.checkNewVoter("promote", name, o.list)
 	if !promote {
-		op, state = clusters.DemoteMember, Learner
+		op, state = clusters.DemoteMember, faultspec.Learner
 		err = m.checkVoters("demote", o.after, o.list, r.MinVoters)
 	}
 	if err != nil {

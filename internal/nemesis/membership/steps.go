@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
@@ -26,7 +27,7 @@ func (m *Members) Remove(ctx context.Context, name string, r Request) (string, e
 	if m.system == nil {
 		return "", ErrNoSystem
 	}
-	m.node(name, func(n *node) { n.claim(r.Step, Removed) })
+	m.node(name, func(n *node) { n.claim(r.Step, faultspec.Removed) })
 	return m.apply(ctx, name, r)
 }
 
@@ -36,10 +37,10 @@ func (m *Members) Demote(ctx context.Context, name string, r Request) (string, e
 		return "", ErrNoSystem
 	}
 	state := m.stateOf(name)
-	if want, by := state.wanted(); want == Removed {
+	if want, by := state.wanted(); want == faultspec.Removed {
 		return "", fmt.Errorf("demote %s: step %d has removed it", name, by)
 	}
-	m.node(name, func(n *node) { n.claim(r.Step, Learner) })
+	m.node(name, func(n *node) { n.claim(r.Step, faultspec.Learner) })
 	return m.apply(ctx, name, r)
 }
 
@@ -62,7 +63,7 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 	})
 	state := m.stateOf(name)
 	want, _ := state.wanted()
-	if watched, is := m.system.(watchedSystem); is && state.listed == Learner && want == Voter {
+	if watched, is := m.system.(watchedSystem); is && state.listed == faultspec.Learner && want == faultspec.Voter {
 		watched.BeforePromotion(ctx, name)
 	}
 	for try := 1; ; try++ {
@@ -84,12 +85,12 @@ func stalled(err error, pending ...string) error {
 }
 
 // Add adds a node that another step has removed, as a voter or a learner.
-func (m *Members) Add(ctx context.Context, name string, as State, r Request) (string, error) {
+func (m *Members) Add(ctx context.Context, name string, as faultspec.State, r Request) (string, error) {
 	if m.system == nil {
 		return "", ErrNoSystem
 	}
-	r.AsVoter = as == Voter
-	if err := m.claimFrom(ctx, name, r.Step, Removed, as); err != nil {
+	r.AsVoter = as == faultspec.Voter
+	if err := m.claimFrom(ctx, name, r.Step, faultspec.Removed, as); err != nil {
 		return "", fmt.Errorf("add %s: %w", name, err)
 	}
 	o, err := m.reconcile(ctx, name, r)
@@ -105,23 +106,23 @@ func (m *Members) Promote(ctx context.Context, name string, r Request) (string, 
 	if m.system == nil {
 		return "", ErrNoSystem
 	}
-	if err := m.claimFrom(ctx, name, r.Step, Learner, Voter); err != nil {
+	if err := m.claimFrom(ctx, name, r.Step, faultspec.Learner, faultspec.Voter); err != nil {
 		return "", fmt.Errorf("promote %s: %w", name, err)
 	}
 	return m.apply(ctx, name, r)
 }
 
 // claimFrom claims a node that another step has brought into a state. It waits for that step, for claimLimit at most.
-func (m *Members) claimFrom(ctx context.Context, name string, step int, from, want State) error {
+func (m *Members) claimFrom(ctx context.Context, name string, step int, from, want faultspec.State) error {
 	ctx, cancel := context.WithTimeout(ctx, claimLimit)
 	defer cancel()
 	for {
-		var present State
+		var present faultspec.State
 		var by int
 		claimed := false
 		m.node(name, func(n *node) {
 			present, by = n.wanted()
-			isDone := n.listed == want && m.limits.NoDemotion && from == Learner // by a step that was given up
+			isDone := n.listed == want && m.limits.NoDemotion && from == faultspec.Learner // by a step that was given up
 			if claimed = by != 0 && present == from && (n.listed == from || isDone); claimed {
 				n.claim(step, want)
 			}
@@ -171,7 +172,7 @@ func (m *Members) forgetVoter(ctx context.Context, name string, step int) (membe
 		return member, err
 	}
 	state := m.note(name, list)
-	if want, by := state.wanted(); state.listed != Voter || want != Voter {
+	if want, by := state.wanted(); state.listed != faultspec.Voter || want != faultspec.Voter {
 		return member, fmt.Errorf("replace %s: it is %s, and should be %s by step %d", name, state.listed, want, by)
 	}
 	if by := m.processes.DownBy(name); by != 0 {

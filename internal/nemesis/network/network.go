@@ -20,9 +20,10 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -31,27 +32,27 @@ type Network struct {
 	controller *control.Controller
 	nodes      []string
 
-	mu      sync.Mutex                    // held while the links change, and while that is verified
-	cuts    map[int][]agent.Pair          // by step
-	applied map[int][]agent.Pair          // cuts, as the agents have them
-	dropped map[int]map[agent.Pair]uint64 // what each step has dropped, until the cuts last changed
-	clients bool                          // some step has cut clients, so their links are verified too
-	shapes  map[int]shaping               // by step
+	mu      sync.Mutex                        // held while the links change, and while that is verified
+	cuts    map[int][]faultspec.Pair          // by step
+	applied map[int][]faultspec.Pair          // cuts, as the agents have them
+	dropped map[int]map[faultspec.Pair]uint64 // what each step has dropped, until the cuts last changed
+	clients bool                              // some step has cut clients, so their links are verified too
+	shapes  map[int]shaping                   // by step
 	// carried is what was counted of the pairs of a node before it moved, because the agents count from 0 then.
-	carried map[agent.Pair]packets.Count
+	carried map[faultspec.Pair]faultspec.Count
 }
 
 // New returns a network without faults.
 func New(controller *control.Controller, nodes []string) *Network {
 	return &Network{
 		controller: controller, nodes: nodes,
-		cuts: make(map[int][]agent.Pair), dropped: make(map[int]map[agent.Pair]uint64), shapes: make(map[int]shaping),
-		carried: make(map[agent.Pair]packets.Count),
+		cuts: make(map[int][]faultspec.Pair), dropped: make(map[int]map[faultspec.Pair]uint64), shapes: make(map[int]shaping),
+		carried: make(map[faultspec.Pair]faultspec.Count),
 	}
 }
 
 // Cut cuts pairs for a step. It returns how long that took, and the evidence.
-func (n *Network) Cut(ctx context.Context, step int, pairs []agent.Pair) (time.Duration, []string, error) {
+func (n *Network) Cut(ctx context.Context, step int, pairs []faultspec.Pair) (time.Duration, []string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.clients = n.clients || slices.ContainsFunc(pairs, control.OfClients)
@@ -60,7 +61,7 @@ func (n *Network) Cut(ctx context.Context, step int, pairs []agent.Pair) (time.D
 }
 
 // Restore ends the cuts of a step. It returns how long that took, and the evidence.
-func (n *Network) Restore(ctx context.Context, step int, pairs []agent.Pair) (time.Duration, []string, error) {
+func (n *Network) Restore(ctx context.Context, step int, pairs []faultspec.Pair) (time.Duration, []string, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.cuts, step)
@@ -76,9 +77,9 @@ func (n *Network) Restore(ctx context.Context, step int, pairs []agent.Pair) (ti
 }
 
 // Reset resets the connections of some pairs, and returns the evidence.
-func (n *Network) Reset(ctx context.Context, pairs []agent.Pair) (string, error) {
+func (n *Network) Reset(ctx context.Context, pairs []faultspec.Pair) (string, error) {
 	var connections atomic.Int64
-	err := control.Parallel(n.nodes, func(node string) error {
+	err := each.Do(n.nodes, func(node string) error {
 		reply, err := control.Call(ctx, n.controller, node, agent.Reset{Pairs: pairs})
 		connections.Add(int64(reply.Connections))
 		return err
@@ -87,7 +88,7 @@ func (n *Network) Reset(ctx context.Context, pairs []agent.Pair) (string, error)
 }
 
 // Flap opens the pairs of a step for a while, or cuts them again.
-func (n *Network) Flap(ctx context.Context, step int, pairs []agent.Pair, open bool) error {
+func (n *Network) Flap(ctx context.Context, step int, pairs []faultspec.Pair, open bool) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.cuts, step)
@@ -159,7 +160,7 @@ func (n *Network) apply(ctx context.Context) (time.Duration, error) {
 	took := time.Since(began)
 	for step, pairs := range n.applied {
 		if n.dropped[step] == nil {
-			n.dropped[step] = make(map[agent.Pair]uint64)
+			n.dropped[step] = make(map[faultspec.Pair]uint64)
 		}
 		for _, pair := range pairs {
 			n.dropped[step][pair] += dropped[pair]
@@ -169,8 +170,8 @@ func (n *Network) apply(ctx context.Context) (time.Duration, error) {
 	return took, err
 }
 
-func (n *Network) cutPairs() map[agent.Pair]bool {
-	cut := make(map[agent.Pair]bool)
+func (n *Network) cutPairs() map[faultspec.Pair]bool {
+	cut := make(map[faultspec.Pair]bool)
 	for _, pairs := range n.cuts {
 		for _, pair := range pairs {
 			cut[pair] = true
@@ -180,7 +181,7 @@ func (n *Network) cutPairs() map[agent.Pair]bool {
 }
 
 // allPairs returns the pairs to verify: those of nodes, and once clients have been cut, those of nodes and clients.
-func (n *Network) allPairs() []agent.Pair {
+func (n *Network) allPairs() []faultspec.Pair {
 	pairs := schedule.AllPairs(n.nodes)
 	if n.clients {
 		clients := []string{clusters.Client}
@@ -193,12 +194,12 @@ func (n *Network) allPairs() []agent.Pair {
 // verify probes all pairs, and returns the evidence.
 func (n *Network) verify(ctx context.Context) ([]string, error) {
 	cut, shapes := n.cutPairs(), n.shapePairs()
-	pairs := slices.DeleteFunc(n.allPairs(), func(pair agent.Pair) bool { return holds(shapes[pair]) })
-	found, err := n.controller.Probe(ctx, pairs, func(pair agent.Pair) bool { return !cut[pair] }, n.slack())
+	pairs := slices.DeleteFunc(n.allPairs(), func(pair faultspec.Pair) bool { return holds(shapes[pair]) })
+	found, err := n.controller.Probe(ctx, pairs, func(pair faultspec.Pair) bool { return !cut[pair] }, n.slack())
 	if err != nil {
 		return nil, err
 	}
-	var arrived, silent, unprobed, leaked, missing []agent.Pair
+	var arrived, silent, unprobed, leaked, missing []faultspec.Pair
 	for _, pair := range pairs {
 		switch {
 		case cut[pair] && found.Arrived[pair]:
@@ -216,7 +217,7 @@ func (n *Network) verify(ctx context.Context) ([]string, error) {
 	var problems []error
 	for _, one := range []struct {
 		what  string
-		pairs []agent.Pair
+		pairs []faultspec.Pair
 	}{
 		{"probes arrived over cut links: ", leaked},
 		{"probes did not arrive over open links: ", missing},
@@ -245,7 +246,7 @@ func (n *Network) verify(ctx context.Context) ([]string, error) {
 	}
 	for _, one := range []struct {
 		what  string
-		pairs []agent.Pair
+		pairs []faultspec.Pair
 	}{{"arrived: ", arrived}, {"silent: ", silent}, {"not probed, since the requests to them are cut: ", unprobed}} {
 		if len(one.pairs) > 0 {
 			lines = append(lines, one.what+schedule.DescribePairs(one.pairs))
@@ -257,12 +258,12 @@ func (n *Network) verify(ctx context.Context) ([]string, error) {
 	return lines, nil
 }
 
-func listPairs(pairs []agent.Pair) string {
-	return lists.Join(pairs, ", ", func(pair agent.Pair) string { return pair.From + "->" + pair.To })
+func listPairs(pairs []faultspec.Pair) string {
+	return lists.Join(pairs, ", ", func(pair faultspec.Pair) string { return pair.From + "->" + pair.To })
 }
 
 // describeDropped returns what was dropped of each of the pairs.
-func describeDropped(dropped map[agent.Pair]uint64, pairs []agent.Pair) string {
+func describeDropped(dropped map[faultspec.Pair]uint64, pairs []faultspec.Pair) string {
 	var counts []string
 	for _, pair := range slices.Compact(slices.Clone(pairs)) {
 		if n := dropped[pair]; n > 0 {

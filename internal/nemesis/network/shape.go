@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -18,26 +18,26 @@ import (
 // Degradation is what a step does to the packets of its pairs.
 type Degradation struct {
 	Kind  string // for people
-	Pairs []agent.Pair
-	Shape packets.Shape
+	Pairs []faultspec.Pair
+	Shape faultspec.Shape
 	// Share is the part of the packets that is hit; 1: all.
 	Share float64
-	Hits  func(packets.Count) uint64 // how many were
+	Hits  func(faultspec.Count) uint64 // how many were
 }
 
 // shaping is the degradation of an active step.
 type shaping struct {
 	Degradation
-	since map[agent.Pair]packets.Count // what had been counted when it took effect
+	since map[faultspec.Pair]faultspec.Count // what had been counted when it took effect
 }
 
 // shapePairs returns what all active steps do together.
-func (n *Network) shapePairs() map[agent.Pair]packets.Shape {
-	all := make(map[agent.Pair]packets.Shape)
+func (n *Network) shapePairs() map[faultspec.Pair]faultspec.Shape {
+	all := make(map[faultspec.Pair]faultspec.Shape)
 	for _, step := range slices.Sorted(maps.Keys(n.shapes)) {
 		for _, pair := range n.shapes[step].Pairs {
 			if all[pair] = all[pair].And(n.shapes[step].Shape); holds(all[pair]) {
-				all[pair] = packets.Shape{Delay: packets.MaxDelay} // a change of the shape would release the packets
+				all[pair] = faultspec.Shape{Delay: faultspec.MaxDelay} // a change of the shape would release the packets
 			}
 		}
 	}
@@ -45,13 +45,13 @@ func (n *Network) shapePairs() map[agent.Pair]packets.Shape {
 }
 
 // holds reports whether a shape keeps packets until it ends. No probe arrives then.
-func holds(shape packets.Shape) bool { return shape.Delay == packets.MaxDelay }
+func holds(shape faultspec.Shape) bool { return shape.Delay == faultspec.MaxDelay }
 
 // applyShapes sends the shapes of all steps to the agents, and returns what they have counted.
-func (n *Network) applyShapes(ctx context.Context) (map[agent.Pair]packets.Count, error) {
-	var all []agent.ShapedPair
+func (n *Network) applyShapes(ctx context.Context) (map[faultspec.Pair]faultspec.Count, error) {
+	var all []faultspec.ShapedPair
 	for pair, shape := range n.shapePairs() {
-		all = append(all, agent.ShapedPair{Pair: pair, Shape: shape})
+		all = append(all, faultspec.ShapedPair{Pair: pair, Shape: shape})
 	}
 	counts, err := n.controller.Shape(ctx, all)
 	for pair, count := range n.carried {
@@ -82,8 +82,8 @@ const noStep = 0
 // Delay delays the packets of all pairs for good.
 func (n *Network) Delay(ctx context.Context, delay time.Duration) error {
 	_, _, err := n.Degrade(ctx, noStep, Degradation{
-		Kind: "delay", Pairs: schedule.AllPairs(n.nodes), Shape: packets.Shape{Delay: delay}, Share: 1,
-		Hits: func(c packets.Count) uint64 { return c.Delayed },
+		Kind: "delay", Pairs: schedule.AllPairs(n.nodes), Shape: faultspec.Shape{Delay: delay}, Share: 1,
+		Hits: func(c faultspec.Count) uint64 { return c.Delayed },
 	})
 	return err
 }
@@ -101,13 +101,13 @@ func (d *Degradation) mustHit(packets uint64) bool {
 
 // verifyShape sends probes until each pair has counted a hit, or enough packets that chance does not explain why none
 // was hit. Pairs that a partition cuts or another step holds are left out.
-func (n *Network) verifyShape(ctx context.Context, d Degradation, before map[agent.Pair]packets.Count) (string, error) {
+func (n *Network) verifyShape(ctx context.Context, d Degradation, before map[faultspec.Pair]faultspec.Count) (string, error) {
 	cut, shapes := n.cutPairs(), n.shapePairs()
-	pairs := slices.DeleteFunc(slices.Clone(d.Pairs), func(pair agent.Pair) bool {
+	pairs := slices.DeleteFunc(slices.Clone(d.Pairs), func(pair faultspec.Pair) bool {
 		return cut[pair] || holds(shapes[pair]) && !holds(d.Shape)
 	})
 	for end := time.Now().Add(shapeLimit); ; {
-		if _, err := n.controller.Probe(ctx, pairs, func(agent.Pair) bool { return false }, 0); err != nil {
+		if _, err := n.controller.Probe(ctx, pairs, func(faultspec.Pair) bool { return false }, 0); err != nil {
 			return "", err
 		}
 		counts, err := n.applyShapes(ctx)
@@ -115,7 +115,7 @@ func (n *Network) verifyShape(ctx context.Context, d Degradation, before map[age
 			return "", err
 		}
 		var seen, hits uint64
-		var missing []agent.Pair
+		var missing []faultspec.Pair
 		unaffected := 0
 		for _, pair := range pairs {
 			saw, hit := counts[pair].Seen-before[pair].Seen, d.Hits(counts[pair])-d.Hits(before[pair])
@@ -149,7 +149,7 @@ type Traffic struct {
 	watched       time.Duration
 
 	at     time.Time
-	counts map[agent.Pair]packets.Count
+	counts map[faultspec.Pair]faultspec.Count
 	probes uint64
 }
 
@@ -215,13 +215,13 @@ func (n *Network) Repair(ctx context.Context, step int, d Degradation) (time.Dur
 }
 
 // sideEffects returns what happened to packets although the step did not ask for it.
-func (s shaping) sideEffects(counts map[agent.Pair]packets.Count) (lines []string) {
+func (s shaping) sideEffects(counts map[faultspec.Pair]faultspec.Count) (lines []string) {
 	var early, unread uint64
 	for pair, count := range counts {
 		if slices.Contains(s.Pairs, pair) {
 			early += count.Early - s.since[pair].Early
 		}
-		if slices.ContainsFunc(s.Pairs, func(own agent.Pair) bool { return own.To == pair.To }) {
+		if slices.ContainsFunc(s.Pairs, func(own faultspec.Pair) bool { return own.To == pair.To }) {
 			unread += count.Unread - s.since[pair].Unread
 		}
 	}

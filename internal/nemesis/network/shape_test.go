@@ -4,17 +4,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestTheEvidenceHasTheSideEffectsOfItsOwnStep(t *testing.T) {
-	pair := agent.Pair{From: "n1", To: "n2"}
-	s := shaping{Degradation{Pairs: []agent.Pair{pair}}, map[agent.Pair]packets.Count{pair: {Early: 1}, {To: "n2"}: {Unread: 2}}}
+	pair := faultspec.Pair{From: "n1", To: "n2"}
+	s := shaping{Degradation{Pairs: []faultspec.Pair{pair}}, map[faultspec.Pair]faultspec.Count{pair: {Early: 1}, {To: "n2"}: {Unread: 2}}}
 	if lines := s.sideEffects(s.since); len(lines) != 0 {
 		t.Errorf("nothing happened: %q", lines)
 	}
-	lines := s.sideEffects(map[agent.Pair]packets.Count{
+	lines := s.sideEffects(map[faultspec.Pair]faultspec.Count{
 		pair: {Early: 4}, {To: "n2"}: {Unread: 9}, {From: "n3", To: "n2"}: {Early: 50}, {To: "n3"}: {Unread: 50},
 	})
 	if len(lines) != 2 || !strings.HasSuffix(lines[0], "full: 3") || !strings.HasSuffix(lines[1], "them: 7") {

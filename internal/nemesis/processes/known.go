@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // exitReportTime is how much later than an answer of an agent its report of an exit may arrive.
@@ -28,7 +28,7 @@ func (p *Processes) replaceKnownExit(ctx context.Context, node string) bool {
 		return false
 	}
 	for end := time.Now().Add(exitReportTime); !p.config.HasKnownExit(node); {
-		if time.Now().After(end) || !control.Sleep(ctx, exitPoll) {
+		if time.Now().After(end) || !wait.Sleep(ctx, exitPoll) {
 			return false
 		}
 	}

@@ -1,7 +1,7 @@
 // Package processes ends, pauses and restarts the system's process on each node. Several steps of a schedule may do so
 // at the same time: a process stays down until the last step that killed it has ended, and paused likewise.
 //
-// A correct process may exit under some faults, such as a full disk. [Processes.AwaitRecovery] then makes the exit the
+// A correct process may exit under some faults, such as a full disk. [Processes.AwaitExitOrServing] then makes the exit the
 // step's own, as if the step had killed the process, and [Processes.Restore] starts it again.
 package processes
 
@@ -105,7 +105,7 @@ func (l *Locked) ConfirmEnded(ctx context.Context) error {
 	if !l.unsure {
 		return nil
 	}
-	if _, err := l.all.signal(ctx, l.node, "kill"); err != nil && !errors.Is(err, control.ErrEnded) {
+	if _, err := l.all.signal(ctx, l.node, "kill"); err != nil && !errors.Is(err, stall.ErrEnded) {
 		return err
 	}
 	l.unsure = false
@@ -115,7 +115,7 @@ func (l *Locked) ConfirmEnded(ctx context.Context) error {
 // signal sends a signal to a process that is locked.
 func (p *Processes) signal(ctx context.Context, node, signal string) (string, error) {
 	reply, err := p.config.Controller.Signal(ctx, node, p.config.Processes[node].Name, signal)
-	if errors.Is(err, control.ErrEnded) && p.replaceKnownExit(ctx, node) {
+	if errors.Is(err, stall.ErrEnded) && p.replaceKnownExit(ctx, node) {
 		reply, err = p.config.Controller.Signal(ctx, node, p.config.Processes[node].Name, signal)
 	}
 	if err != nil {
@@ -167,7 +167,7 @@ func (p *Processes) Resume(ctx context.Context, node string, step int) (string, 
 		return node + ": stays paused by another step", nil
 	}
 	line, err := p.signal(ctx, node, "cont")
-	if errors.Is(err, control.ErrEnded) {
+	if errors.Is(err, stall.ErrEnded) {
 		line, err = node+": nothing to resume, "+err.Error(), nil
 	}
 	if err == nil {
@@ -182,7 +182,7 @@ func (p *Processes) ProveRunning(ctx context.Context, node string) error {
 	l := p.Lock(node)
 	defer l.Unlock()
 	_, err := p.signal(ctx, node, "cont")
-	if errors.Is(err, control.ErrEnded) {
+	if errors.Is(err, stall.ErrEnded) {
 		return nil // the checker of exits reports that
 	}
 	return err
@@ -201,10 +201,10 @@ func (p *Processes) end(ctx context.Context, l *Locked, step int, signal string)
 		return "", fmt.Errorf("%s is down already: step %d killed it", node, l.downBy)
 	}
 	line, err := p.signal(ctx, node, signal)
-	if by := p.config.ExcusedBy(node); errors.Is(err, control.ErrEnded) && by != 0 {
+	if by := p.config.ExcusedBy(node); errors.Is(err, stall.ErrEnded) && by != 0 {
 		line, err = fmt.Sprintf("%s: its process has exited already, under step %d", node, by), nil
 	}
-	if !errors.Is(err, control.ErrEnded) {
+	if !errors.Is(err, stall.ErrEnded) {
 		l.MarkEnded(step, err != nil)
 	}
 	return line, err
@@ -251,7 +251,7 @@ func (p *Processes) TakeOver(ctx context.Context, node string, step int) (string
 		return node + ": its process is down", nil
 	}
 	line, err := p.signal(ctx, node, "kill")
-	if errors.Is(err, control.ErrEnded) { // a member that was removed may exit
+	if errors.Is(err, stall.ErrEnded) { // a member that was removed may exit
 		line, err = node+": its process has exited already", nil
 	}
 	l.MarkEnded(step, err != nil)
@@ -320,7 +320,7 @@ func (p *Processes) Restore(ctx context.Context, node string, step int) (string,
 	if by := p.DownBy(node); by != 0 {
 		return fmt.Sprintf("%s: restarted, and killed by step %d", node, by), nil
 	}
-	if by := p.config.ExcusedBy(node); errors.Is(err, control.ErrEnded) && by != 0 && by != step {
+	if by := p.config.ExcusedBy(node); errors.Is(err, stall.ErrEnded) && by != 0 && by != step {
 		return fmt.Sprintf("%s: restarted, and exited under step %d", node, by), nil
 	}
 	if err != nil {

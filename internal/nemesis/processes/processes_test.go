@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
@@ -115,7 +117,7 @@ func (h *fakeHost) now() state { return h.change(func(*state) {}) }
 
 func (h *fakeHost) ready(ctx context.Context, _ string) error {
 	for s := h.now(); !s.runs || s.paused || s.hangs; s = h.now() {
-		if !control.Sleep(ctx, 10*time.Millisecond) {
+		if !wait.Sleep(ctx, 10*time.Millisecond) {
 			return ctx.Err()
 		}
 	}
@@ -234,7 +236,7 @@ func TestAKillRestartsAnExitedProcessOnlyIfAFaultExplainsTheExit(t *testing.T) {
 	for excusedBy, restarts := range map[int]bool{0: false, 9: true} {
 		withProcesses(t, func(t *testing.T, p *Processes, h *fakeHost) {
 			h.change(func(s *state) { s.runs, s.excusedBy = false, excusedBy })
-			if _, err := p.End(t.Context(), node, 1, "kill"); errors.Is(err, control.ErrEnded) == restarts {
+			if _, err := p.End(t.Context(), node, 1, "kill"); errors.Is(err, stall.ErrEnded) == restarts {
 				t.Errorf("excused by step %d: %v", excusedBy, err)
 			}
 			if succeeds(t)(p.Restore(t.Context(), node, 1)); h.now().runs != restarts {
@@ -286,7 +288,7 @@ func TestAProcessThatExitsAtItsRestartIsNotStartedAgain(t *testing.T) {
 		h.change(func(s *state) { s.crashLoop = true })
 		succeeds(t)(p.End(t.Context(), node, 1, "kill"))
 		_, err := p.Restore(t.Context(), node, 1)
-		if _, stalled := control.Stalled(err); !stalled || !errors.Is(err, control.ErrEnded) || h.now().starts != 1 {
+		if _, stalled := stall.Is(err); !stalled || !errors.Is(err, stall.ErrEnded) || h.now().starts != 1 {
 			t.Errorf("%v: %+v", err, h.now())
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
@@ -30,12 +31,12 @@ func (p *Processes) AwaitServing(ctx context.Context, node string) error {
 	l := p.Lock(node)
 	defer l.Unlock()
 	// A node that has ended, or may still be starting, excuses all nodes: the others may need its data.
-	stalled := &control.StallError{Pending: p.config.Nodes}
+	stalled := &stall.Error{Pending: p.config.Nodes}
 	switch {
 	case err == nil:
 		l.silent = false
 		return nil
-	case errors.Is(err, control.ErrEnded):
+	case errors.Is(err, stall.ErrEnded):
 		stalled.Err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, err)
 	case time.Now().Before(l.readyBy):
 		stalled.Err = fmt.Errorf("%s does not serve yet after its restart: %w", node, err)
@@ -75,7 +76,7 @@ func (p *Processes) ended(ctx context.Context, node string) error {
 	if runs, err := p.Runs(ctx, node); runs || err != nil {
 		return nil
 	}
-	if _, err := p.signal(ctx, node, "cont"); errors.Is(err, control.ErrEnded) {
+	if _, err := p.signal(ctx, node, "cont"); errors.Is(err, stall.ErrEnded) {
 		return err
 	}
 	return nil
@@ -127,21 +128,10 @@ func (r Recovery) String() string {
 	return "is in an unknown state"
 }
 
-// AwaitRecovery is like AwaitExitOrServing, but returns a description for the end of a sentence.
-//
-// Deprecated: use [Processes.AwaitExitOrServing].
-func (p *Processes) AwaitRecovery(ctx context.Context, node string, step int) (string, error) {
-	recovery, err := p.AwaitExitOrServing(ctx, node, step)
-	if err != nil {
-		return "", err
-	}
-	return "; its process " + recovery.String(), nil
-}
-
 // AwaitExitOrServing is called after healing a fault under which a correct process may exit. It waits until the process
 // has exited or serves, and kills a process that does neither. [Processes.Restore] restarts it if necessary.
 func (p *Processes) AwaitExitOrServing(ctx context.Context, node string, step int) (Recovery, error) {
-	for end := time.Now().Add(exitTime); time.Now().Before(end) && control.Sleep(ctx, exitPoll); {
+	for end := time.Now().Add(exitTime); time.Now().Before(end) && wait.Sleep(ctx, exitPoll); {
 		if p.AdoptExit(ctx, node, step) {
 			break
 		}
@@ -192,7 +182,7 @@ func (p *Processes) servesSoon(ctx context.Context, node string, step int, limit
 	defer cancel()
 	return p.serveOrEnd(ctx, node, exitPoll, func() error {
 		if p.AdoptExit(ctx, node, step) || p.DownBy(node) != 0 {
-			return control.ErrEnded
+			return stall.ErrEnded
 		}
 		return nil
 	})
@@ -209,7 +199,7 @@ func (p *Processes) awaitResumed(ctx context.Context, node string) bool {
 	if !paused() {
 		return false
 	}
-	for end := time.Now().Add(resumeTime); time.Now().Before(end) && control.Sleep(ctx, exitPoll); {
+	for end := time.Now().Add(resumeTime); time.Now().Before(end) && wait.Sleep(ctx, exitPoll); {
 		if !paused() {
 			return true
 		}

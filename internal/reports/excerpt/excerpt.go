@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
 
@@ -252,7 +253,7 @@ type span struct {
 
 func newSpan(at, end int64, text []byte) span {
 	if bytes.IndexByte(text, '\x1b') >= 0 { // a colour code can precede the timestamp
-		text = []byte(Plain(string(text)))
+		text = []byte(words.Uncoloured(string(text)))
 	}
 	return span{at, end, text}
 }

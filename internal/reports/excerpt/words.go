@@ -8,11 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/logtime"
-	"github.com/capsize-raft/capsize/internal/base/words"
 )
-
-// Plain removes the colour codes from text of a system.
-func Plain(text string) string { return words.Uncoloured(text) }
 
 // Untimed returns a line of a log without its timestamp. For a line of JSON it returns the level, the message, and the
 // other fields.

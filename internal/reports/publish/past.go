@@ -22,7 +22,7 @@ type earlierRun struct {
 // Past returns since when the test of an invalid run has been failing. It reads the earlier runs with load, and skips
 // those that are unreadable.
 func Past(
-	dir rundir.Directory, name string, started time.Time, load func(rundir.Directory) (reports.Digest, error),
+	dir rundir.Directory, name string, started time.Time, load func(rundir.Directory) (rundir.Digest, error),
 ) reports.Past {
 	past := reports.Past{Invalid: 1, Since: started}
 	path, err := filepath.Abs(string(dir))
@@ -52,12 +52,12 @@ func Past(
 type pastSearch struct {
 	name   string
 	before time.Time
-	load   func(rundir.Directory) (reports.Digest, error)
+	load   func(rundir.Directory) (rundir.Digest, error)
 	found  []earlierRun
 }
 
 // add reports whether the run is an earlier valid one.
-func (s *pastSearch) add(d reports.Digest, report string) bool {
+func (s *pastSearch) add(d rundir.Digest, report string) bool {
 	if d.Name != s.name || !d.Started.Before(s.before) || !d.Decided() {
 		return false
 	}

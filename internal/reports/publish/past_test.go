@@ -23,7 +23,7 @@ func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
 			return rundir.Directory(dir)
 		}
 		for n, verdict := range map[int]string{1: "invalid", 2: "valid", 3: "invalid", 4: "harness failed", 5: "invalid", 7: "valid"} {
-			d := reports.Digest{Name: "test", Started: day(n), Verdict: verdict}
+			d := rundir.Digest{Name: "test", Started: day(n), Verdict: verdict}
 			if kept != "nights" {
 				save("test", "digest.json", day(n), d)
 			}

@@ -40,7 +40,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 }
 
 // Run writes the inventory, the digest, the pages and the pictures of a judged run. digest has what the plan says.
-func Run(r *rundir.Run, report *reports.Run, digest reports.Digest) error {
+func Run(r *rundir.Run, report *reports.Run, digest rundir.Digest) error {
 	dir := r.Dir
 	if err := r.SaveInventory(); err != nil {
 		return err

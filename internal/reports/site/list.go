@@ -80,9 +80,6 @@ func ParseQuery(values url.Values) Query {
 	for _, filter := range filters {
 		*filter.field(&q) = values.Get(filter.key)
 	}
-	if q.Verdict == "goes on" { // in older links
-		q.Verdict = inProgress
-	}
 	sort, turned := strings.CutPrefix(values.Get("sort"), "-")
 	if slices.ContainsFunc(columns, func(c column) bool { return c.Key == sort }) {
 		q.Sort, q.Turned = sort, turned

@@ -18,12 +18,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // Run is a run as the pages show it.
 type Run struct {
-	reports.Digest
+	rundir.Digest
 	Path   string // below the runs, with slashes: <name>/<time>
 	GoesOn bool   // its checker is at work
 	Judge  string // the command that judges the run; empty: the run needs none

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/reports/live"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -22,7 +23,7 @@ var began = time.Date(2026, 12, 1, 1, 0, 0, 0, time.UTC)
 // run is a run of a night, counted from the first of December.
 func run(name string, night int, verdict string) Run {
 	at := began.AddDate(0, 0, night)
-	d := reports.Digest{ID: fmt.Sprint(name, night), Name: name, Started: at, Ended: at.Add(time.Minute), System: "etcd", Workload: "register", Seed: uint64(night), Verdict: verdict}
+	d := rundir.Digest{ID: fmt.Sprint(name, night), Name: name, Started: at, Ended: at.Add(time.Minute), System: "etcd", Workload: "register", Seed: uint64(night), Verdict: verdict}
 	d.P99, d.PerSec = 40*time.Millisecond, 500
 	return Run{Digest: d, Path: name + "/" + at.Format("20060102T150405Z")}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 const (
@@ -173,5 +173,5 @@ func readLine(reader *bufio.Reader) (string, error) {
 
 // clean removes the colour codes and the carriage return from a line.
 func clean(line string) string {
-	return strings.TrimRight(excerpt.Plain(strings.ToValidUTF8(line, "\uFFFD")), "\r")
+	return strings.TrimRight(words.Uncoloured(strings.ToValidUTF8(line, "\uFFFD")), "\r")
 }

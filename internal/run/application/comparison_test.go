@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
@@ -98,7 +99,7 @@ func (s *service) judge(ctx context.Context) checkers.Result {
 	}
 	run := &checkers.Run{History: s.events}
 	run.Doubts = answersChecker{}.Doubts(run)
-	return checkers.JudgeAll(ctx, run, w.Checkers(checkers.Limits{}))[0]
+	return judging.JudgeAll(ctx, run, w.Checkers(checkers.Limits{}))[0]
 }
 
 type edit = func(*service, string, item, map[string]any) bool

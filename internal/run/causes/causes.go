@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/statement"
@@ -326,7 +327,7 @@ func (r *Run) mechanismOf(v invariants.Violation) evidence.Mechanism {
 func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	text, _, _ := strings.Cut(end.Text, "\n")
 	if end.Exit != nil {
-		if line, _ := checkers.CauseOf(end.Exit.Tail); !strings.Contains(text, line) {
+		if line, _ := crashes.Reason(end.Exit.Tail); !strings.Contains(text, line) {
 			text += "; its log has: " + line
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/statement"
@@ -116,7 +117,7 @@ func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault
 func namesSnapshot(end checkers.ProcessEnd) bool {
 	reason := end.Text
 	if end.Exit != nil {
-		reason, _ = checkers.CauseOf(end.Exit.Tail)
+		reason, _ = crashes.Reason(end.Exit.Tail)
 	}
 	return loglines.SnapshotLine(reason).HasWord()
 }
@@ -126,7 +127,7 @@ func namesSnapshot(end checkers.ProcessEnd) bool {
 func (r *Run) failsOnItsFiles(end checkers.ProcessEnd, restart *timeline.Origin) bool {
 	output := end.Text
 	if end.Exit != nil {
-		reason, isCrash := checkers.CauseOf(end.Exit.Tail)
+		reason, isCrash := crashes.Reason(end.Exit.Tail)
 		output = reason
 		if isCrash { // The stack names the function, whereas earlier lines may tell of a successful recovery.
 			output = checkers.ExitText(end.Exit)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -86,7 +86,7 @@ func (b *bench) lastWords(ctx context.Context, node string) string {
 	}
 	var lines []string
 	b.Log(ctx, node, func(line string) { lines = append(lines[max(0, len(lines)-linesRead):], line) })
-	if cause, _ := checkers.CauseOf(lines); cause != "" {
+	if cause, _ := crashes.Reason(lines); cause != "" {
 		return "; the log of " + node + " has: " + cause
 	}
 	return ""

@@ -14,9 +14,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -31,7 +31,7 @@ type Target struct {
 	Signal func(ctx context.Context, node, signal string) error
 	Start  func(ctx context.Context, node string) error // starts a node whose process has exited
 	// Block cuts exactly these pairs of nodes, and heals all others. Nil: the cluster cannot do that.
-	Block func(ctx context.Context, pairs []agent.Pair) error
+	Block func(ctx context.Context, pairs []faultspec.Pair) error
 	// Status asks a node for its role and term. Nil: the system does not report them.
 	Status func(ctx context.Context, node string) (histories.Status, error)
 	// Linked reports whether a node has connected to another through a link, which partitions cut.
@@ -256,7 +256,7 @@ func (c client) swap(ctx context.Context, key string, expected, replacement int6
 // retry repeats a test that returns an error, since an election may be in progress. The test must use new keys each
 // time.
 func retry(ctx context.Context, test func() (Outcome, string, error)) (Outcome, string) {
-	for end := time.Now().Add(retryLimit); ; control.Sleep(ctx, retryInterval) {
+	for end := time.Now().Add(retryLimit); ; wait.Sleep(ctx, retryInterval) {
 		outcome, seen, err := test()
 		if err == nil {
 			return outcome, seen

@@ -20,7 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -183,9 +183,9 @@ func (s *store) signal(_ context.Context, name, signal string) error {
 }
 
 // block cuts off a node that hears neither n2 nor n3.
-func (s *store) block(_ context.Context, pairs []agent.Pair) error {
+func (s *store) block(_ context.Context, pairs []faultspec.Pair) error {
 	for name, n := range s.nodes {
-		n.away.Store(slices.Contains(pairs, agent.Pair{From: "n2", To: name}) && slices.Contains(pairs, agent.Pair{From: "n3", To: name}))
+		n.away.Store(slices.Contains(pairs, faultspec.Pair{From: "n2", To: name}) && slices.Contains(pairs, faultspec.Pair{From: "n3", To: name}))
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
 // The tests in this file stop, kill and restart nodes.
@@ -80,7 +80,7 @@ func refusedIsFail(ctx context.Context, b *bench) (Outcome, string) {
 			if _, err = c.put(ctx, b.key(), b.value()); histories.Outcome(err) != histories.Info {
 				break
 			}
-			control.Sleep(ctx, retryInterval)
+			wait.Sleep(ctx, retryInterval)
 		}
 		switch {
 		case err == nil:
@@ -152,7 +152,7 @@ func newLeader(ctx context.Context, b *bench) (Outcome, string) {
 // awaitLeader waits until another node than old reports that it leads its group, in a later term, and returns it;
 // empty: none did within the limit.
 func (b *bench) awaitLeader(ctx context.Context, old leadership, limit time.Duration) string {
-	for end := time.Now().Add(limit); time.Now().Before(end) && ctx.Err() == nil; control.Sleep(ctx, retryInterval) {
+	for end := time.Now().Add(limit); time.Now().Before(end) && ctx.Err() == nil; wait.Sleep(ctx, retryInterval) {
 		for _, node := range b.Cluster.Nodes() {
 			if node == old.node {
 				continue

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // It registers the faults.
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/marks"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // It registers the faults.
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )

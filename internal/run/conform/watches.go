@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/ranges"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -64,7 +65,7 @@ func (t *watchTest) run(ctx context.Context) (Outcome, string, error) {
 			return "", "", fmt.Errorf("a watch of %s: %w", when, err)
 		}
 	}
-	r := checkers.JudgeAll(ctx, &checkers.Run{History: t.events}, t.workload.Checkers(checkers.Limits{}))[0]
+	r := judging.JudgeAll(ctx, &checkers.Run{History: t.events}, t.workload.Checkers(checkers.Limits{}))[0]
 	if r.Verdict != checkers.Valid {
 		return Broken, "without any fault: " + r.Summary, nil
 	}

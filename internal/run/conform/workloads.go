@@ -10,7 +10,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -84,7 +85,7 @@ func (b *bench) extend(ctx context.Context, s sequence, when string) (Outcome, s
 		}
 	}
 	judges := s.workload.Checkers(checkers.Limits{Timeout: retryLimit})
-	for _, r := range checkers.JudgeAll(ctx, &checkers.Run{History: s.events}, judges) {
+	for _, r := range judging.JudgeAll(ctx, &checkers.Run{History: s.events}, judges) {
 		if r.Verdict == checkers.Invalid {
 			return result(Broken, "%s: %s", when, r.Summary)
 		}
@@ -124,7 +125,7 @@ func (s *sequence) generate(ctx context.Context) {
 	for left := workloadOperations; left > 0 && time.Now().Before(end); {
 		step := s.generator.Next(workloads.Moment{Now: time.Since(s.started), Process: s.process})
 		if until, sleeps := step.Until(); sleeps {
-			control.Sleep(ctx, until-time.Since(s.started))
+			wait.Sleep(ctx, until-time.Since(s.started))
 			continue
 		}
 		op, performs := step.Op()

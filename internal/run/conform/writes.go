@@ -9,8 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // The tests in this file write through every node while the leader fails, and then check the effect of each write.
@@ -63,17 +62,17 @@ func failAfterIsolation(ctx context.Context, b *bench) (Outcome, string) {
 // isolate first cuts what the leader receives. Its followers then have entries of which it has no acknowledgement, and
 // which the next leader commits.
 func isolate(ctx context.Context, b *bench, leader string) error {
-	var incoming, all []agent.Pair
+	var incoming, all []faultspec.Pair
 	for _, node := range b.Cluster.Nodes() {
 		if node != leader {
-			incoming = append(incoming, agent.Pair{From: node, To: leader})
-			all = append(all, agent.Pair{From: node, To: leader}, agent.Pair{From: leader, To: node})
+			incoming = append(incoming, faultspec.Pair{From: node, To: leader})
+			all = append(all, faultspec.Pair{From: node, To: leader}, faultspec.Pair{From: leader, To: node})
 		}
 	}
 	if err := b.Block(ctx, incoming); err != nil {
 		return err
 	}
-	control.Sleep(ctx, disturbedTime/3)
+	wait.Sleep(ctx, disturbedTime/3)
 	return b.Block(ctx, all)
 }
 
@@ -100,10 +99,10 @@ func (b *bench) writeWhile(ctx context.Context, d disturbance) (Outcome, string)
 	stop := make(chan struct{})
 	written := make(chan []write, 1)
 	go func() { written <- b.writeAll(ctx, stop) }()
-	control.Sleep(ctx, healthyTime)
+	wait.Sleep(ctx, healthyTime)
 	err := d.inject(ctx, b, leader)
 	if err == nil {
-		control.Sleep(ctx, disturbedTime)
+		wait.Sleep(ctx, disturbedTime)
 		if reported != nil && len(b.Cluster.Nodes()) > 2 {
 			b.awaitLeader(ctx, reported[0], electionLimit)
 		}
@@ -142,7 +141,7 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 				mu.Lock()
 				all = append(all, w)
 				mu.Unlock()
-				control.Sleep(ctx, retryInterval/5)
+				wait.Sleep(ctx, retryInterval/5)
 			}
 		})
 	}

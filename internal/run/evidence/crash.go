@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
@@ -23,7 +24,7 @@ func CrashOutputOf(exit *histories.Exit, at time.Duration) CrashOutput {
 		longest     = time.Second // that a process takes to exit
 		enoughWords = 6           // the prefix of a logger can displace further ones
 	)
-	reason, isCrash := checkers.CauseOf(exit.Tail)
+	reason, isCrash := crashes.Reason(exit.Tail)
 	o := CrashOutput{lines: []string{reason}, since: at - longest}
 	if isCrash {
 		o.lines = strings.Split(checkers.ExitText(exit), "\n")

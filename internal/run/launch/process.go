@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
@@ -92,7 +92,7 @@ func linesToKeep(p *probe.Plan, can *systems.Capabilities, steps []schedule.Step
 		}
 		return nil
 	}
-	logs := checkers.Logs{Pattern: compile(p.LogPattern), Ignore: compile(p.LogIgnore)}
+	logs := processes.Logs{Pattern: compile(p.LogPattern), Ignore: compile(p.LogIgnore)}
 	for _, pattern := range logs.Patterns() {
 		rules = append(rules, clusters.LogRule(pattern))
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -67,7 +68,7 @@ func (readBack) Doubts(run *checkers.Run) []doubts.Doubt {
 		return nil
 	}
 	return []doubts.Doubt{{
-		Rule: doubts.FullApplication, Checkers: []string{new(checkers.QuorumServes).Name()},
+		Rule: doubts.FullApplication, Checkers: []string{new(service.QuorumServes).Name()},
 		Reason: "the application may only have been full; if so, give that answer a rule with `means: refused`",
 	}}
 }

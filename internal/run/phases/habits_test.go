@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/load"
@@ -171,7 +172,7 @@ func (c conduct) judge(t *testing.T, seed uint64) (j *rundir.Judgement, err erro
 		History: &histories.History{Events: fake.History.Events()},
 	}
 	return verdict.Judge(t.Context(), run, verdict.Options{
-		Workload: workload.Checkers(checkers.Limits{}), QuorumServes: new(checkers.QuorumServes),
+		Workload: workload.Checkers(checkers.Limits{}), QuorumServes: new(service.QuorumServes),
 		RecoveryLimit: fake.Env.RecoveryLimit, MinOK: 10, HasSystemFile: true,
 	}), err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
@@ -177,7 +178,7 @@ func TestSlowClientProgramsNeitherCauseNorHideAFailure(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.UseRegisters(20)
 		c.Env.Loop.Generator = oneFinalRead{}
-		c.Checkers = []checkers.Checker{&checkers.Liveness{Bound: c.Env.RecoveryLimit}}
+		c.Checkers = []checkers.Checker{&service.Liveness{Bound: c.Env.RecoveryLimit}}
 		if !(&finalreads.Check{Env: c.Env}).Run(ctx) {
 			t.Error("the final reads were abandoned")
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -48,7 +49,7 @@ func parse(steps string) (h history) {
 
 func TestASecondHolderAfterAFaultIsUnknownUntilTheLeaseIsStated(t *testing.T) {
 	run := &checkers.Run{History: parse("0 acquire 1 ok,1 kill,50 acquire 2 ok")}
-	result := checkers.JudgeAll(t.Context(), run, []checkers.Checker{Holders{IsUnstated: true}})[0]
+	result := judging.JudgeAll(t.Context(), run, []checkers.Checker{Holders{IsUnstated: true}})[0]
 	if result.Verdict != checkers.Unknown || !strings.Contains(result.Summary, "`client.lock.lease`") {
 		t.Errorf("%s: %s", result.Verdict, result.Summary)
 	}
@@ -133,7 +134,7 @@ func TestASecondHolderAfterAClockFaultIsExcusedByTheTableAndHidesNoOther(t *test
 		"0 acquire 1 ok,1 acquire 2 ok,2 clock,3 acquire 3 ok": checkers.Invalid,
 	} {
 		run := &checkers.Run{History: parse(steps)}
-		result := checkers.JudgeAll(t.Context(), run, []checkers.Checker{Holders{Lease: time.Second}})[0]
+		result := judging.JudgeAll(t.Context(), run, []checkers.Checker{Holders{Lease: time.Second}})[0]
 		found := result.Findings()
 		if result.Verdict != want || len(found) != 1 || found[0].IsExcusedBy(checkers.RuleEndedLease) != (want == checkers.Valid) {
 			t.Errorf("%s: %s with %+v", steps, result.Verdict, found)

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
@@ -30,7 +31,7 @@ type Identity struct {
 func IdentityOf(kind string, results []checkers.Result) Identity {
 	for _, f := range checkers.Reported(nil, results...) {
 		if known.IsCrash(kind) && f.Exit != nil && f.Exit.Exit != nil {
-			reason, _ := checkers.CauseOf(f.Exit.Exit.Tail) // whether the output proves a crash does not matter here
+			reason, _ := crashes.Reason(f.Exit.Exit.Tail) // whether the output proves a crash does not matter here
 			return Identity{Kind: kind, Exit: strings.Join(loglines.Words(mask.Text(words.Uncoloured(reason))), " ")}
 		}
 	}

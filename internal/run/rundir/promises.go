@@ -3,8 +3,8 @@ package rundir
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 )
 
 // Promises are what a run demands of its system. They have the same meaning whether they come from an adapter, a system
@@ -25,8 +25,8 @@ type Promises struct {
 }
 
 // QuorumServes returns the checker of the promise that a quorum serves.
-func (p Promises) QuorumServes() *checkers.QuorumServes {
-	return &checkers.QuorumServes{Bound: p.ServeWithin, Partial: p.AnyQuorum, Copies: p.Copies}
+func (p Promises) QuorumServes() *service.QuorumServes {
+	return &service.QuorumServes{Bound: p.ServeWithin, Partial: p.AnyQuorum, Copies: p.Copies}
 }
 
 // ReadsAreLatest reports whether every read must show all earlier writes.

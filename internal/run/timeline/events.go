@@ -70,7 +70,7 @@ var (
 // EventsOf returns the events of a timeline until a time, in their order. What has happened can be of a general and of
 // a special kind, as a restart after a power failure is, and is then listed once for each.
 func EventsOf(t *Timeline, until time.Duration) []Event {
-	events := slices.Concat(t.eventsOfFaults(), t.eventsOfElections(), RequestsOf(t))
+	events := slices.Concat(t.eventsOfFaults(), t.eventsOfElections(), t.eventsOfRequests())
 	events = append(t.handovers(events), events...)
 	for _, node := range t.Nodes {
 		events = append(events, t.eventsOfChanges(node, until)...)
@@ -123,10 +123,8 @@ func (t *Timeline) LastRequest(node string, until statement.Record, keys ...stri
 	return "", statement.Record{}
 }
 
-// RequestsOf returns the events that a script or a probe has caused without a fault.
-//
-// Deprecated: use [EventsOf]. This function stays exported because it was released.
-func RequestsOf(t *Timeline) (events []Event) {
+// eventsOfRequests returns the events that a script or a probe has caused without a fault.
+func (t *Timeline) eventsOfRequests() (events []Event) {
 	for _, e := range t.requests {
 		if w := requestEvents[e.Key]; w.kind != "" {
 			events = append(events, w.event(w.kind, e.Node, e.Time))

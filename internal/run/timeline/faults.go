@@ -7,8 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // It registers the faults.
 	"github.com/capsize-raft/capsize/internal/run/statement"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // It registers the faults.
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -144,15 +144,6 @@ func (f *Fault) IsHealing(at time.Duration) bool { return f.activeUntil() <= at 
 func (f *Fault) Damages() bool {
 	effect := f.about().Effect
 	return f.LosesPower || effect.DisturbsDisk || effect.ChangesFiles
-}
-
-// ChangesMembers reports whether the members may have changed at any time.
-//
-// Deprecated: use [Timeline.KeepsVoters]. This method stays because it was released.
-func (t *Timeline) ChangesMembers() bool {
-	return t.managedSince != histories.Forever || slices.ContainsFunc(t.Faults, func(f Fault) bool {
-		return t.Effects[f.Kind].Rejoins || f.ChangesMembers()
-	})
 }
 
 // HasClockFault reports whether a fault had changed the clock of a node at a time.

@@ -19,10 +19,6 @@ type Election struct {
 	At time.Duration
 	// Seen is that poll. It has no record if the poll may only have mixed an old role with a new term.
 	Seen Sighting
-	// IsUnpolled is always false.
-	//
-	// Deprecated: a status that may be stale cannot show such an election. This field stays because it was released.
-	IsUnpolled bool
 }
 
 // Sighting is what one poll has shown of a node. The node may have been in that state for long, or have left it.

@@ -55,11 +55,6 @@ func (t *Timeline) End() time.Duration {
 	return t.history[len(t.history)-1].Time
 }
 
-// IsMajority reports whether some nodes are more than half of all.
-//
-// Deprecated: use [Timeline.IsMajorityAt]. This method stays because it was released.
-func (t *Timeline) IsMajority(nodes []string) bool { return 2*len(nodes) > len(t.Nodes) }
-
 // Completed returns the completed operations that match, in the order of their completions. Unlike
 // [histories.Operations], it needs no memory for the others, of which a long run has millions.
 func (t *Timeline) Completed(matches func(histories.Operation) bool) []histories.Operation {
@@ -92,19 +87,6 @@ func (t *Timeline) Beginning(at time.Duration) (since time.Duration, isScript bo
 		}
 	}
 	return since, isScript
-}
-
-// LastProbe returns when the healed cluster last passed a probe before a time; 0 if it has passed none. Probes stop and
-// isolate nodes too, so an earlier fault does not explain a later failure.
-//
-// Deprecated: Capsize no longer calls it. It stays because it was released.
-func (t *Timeline) LastProbe(before time.Duration) (at time.Duration) {
-	for i := 0; i < len(t.history) && t.history[i].Time < before; i++ {
-		if e := &t.history[i]; e.Process == histories.Observer && e.F == histories.Probed && e.Error == "" {
-			at = e.Time
-		}
-	}
-	return at
 }
 
 // ScriptViolation returns the first move with which the script of the run has proven a violation.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -13,7 +14,7 @@ func TestOnlyTheUserOfASystemFileIsToldOfItsKeys(t *testing.T) {
 	for _, hasFile := range []bool{true, false} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1"}, StatusAdvice: "own words"}}
 		run.History = new(histories.History)
-		o := Options{HasSystemFile: hasFile, QuorumServes: new(checkers.QuorumServes)}
+		o := Options{HasSystemFile: hasFile, QuorumServes: new(service.QuorumServes)}
 		if note := UncheckedNote(Judge(t.Context(), run, o).Results); strings.Contains(note, "system file") != hasFile {
 			t.Errorf("with a file: %v: %s", hasFile, note)
 		}

@@ -11,6 +11,13 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
+	"github.com/capsize-raft/capsize/internal/checkers/coverage"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
 	"github.com/capsize-raft/capsize/internal/run/aside"
@@ -25,7 +32,7 @@ import (
 type Options struct {
 	Workload     []checkers.Checker // the checkers of the workload
 	Registered   []checkers.Checker // those that the user has added
-	QuorumServes *checkers.QuorumServes
+	QuorumServes *service.QuorumServes
 	// Invariants is the evidence of a simulation that checked Raft's invariants as it ran, and wrote no traces.
 	Invariants *checkers.InvariantsEvidence
 
@@ -59,14 +66,14 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 		}
 	}
 	program := cmp.Or(facts.Program, new(rundir.Program))
-	add(true, &checkers.Leaders{
+	add(true, &consensus.Leaders{
 		LogLine: o.LeaderLine, RoleLine: o.RoleLine, Groups: facts.Groups, NotReported: facts.LeaderUnreported,
 		IgnoreTraces: program.Observed && !facts.LeaderUnreported,
 	})
-	add(o.VoteLine != nil, &checkers.Votes{Line: o.VoteLine, AfterSync: facts.VoteLineAfterSync, Groups: facts.Groups})
-	add(o.ApplyLine != nil, &checkers.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
+	add(o.VoteLine != nil, &consensus.Votes{Line: o.VoteLine, AfterSync: facts.VoteLineAfterSync, Groups: facts.Groups})
+	add(o.ApplyLine != nil, &consensus.AppliedEntries{Line: o.ApplyLine, Groups: facts.Groups})
 	add(true,
-		&checkers.Invariants{
+		&traces.Invariants{
 			AppliedTerms: o.AppliedTerms, Observed: program.Observed,
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
 			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
@@ -75,35 +82,35 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 	add(run.History != nil && statuses.Applies(run.History.Events), statuses.Checker{})
 	add(run.History != nil && machines.Checker{}.Applies(run.History.Events), machines.Checker{})
 	add(true,
-		&checkers.Agreement{Promised: facts.States},
-		&checkers.Exits{NoSetup: facts.Virtual},
-		&checkers.Errors{Documented: o.Documented})
+		&consensus.Agreement{Promised: facts.States},
+		&processes.Exits{NoSetup: facts.Virtual},
+		&operations.Errors{Documented: o.Documented})
 	// Inside a Go test a panic ends the test itself, so the logs cannot show one.
-	add(facts.GoTest == nil, &checkers.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
-	var liveness checkers.Checker = &checkers.Liveness{Bound: o.RecoveryLimit}
+	add(facts.GoTest == nil, &processes.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
+	var liveness checkers.Checker = &service.Liveness{Bound: o.RecoveryLimit}
 	if facts.GoTest != nil && facts.GoTest.Deadlocked != "" {
 		liveness = deadlock{liveness, facts.GoTest.Deadlocked}
 	}
 	if run.History != nil { // first, because it says since when the cluster does not serve
-		add(true, checkers.EmergencyProbes(run.History.Events)...)
+		add(true, service.EmergencyProbes(run.History.Events)...)
 	}
 	add(true, liveness)
 	if run.History != nil {
-		add(true, checkers.Probes(run.History.Events)...)
+		add(true, service.Probes(run.History.Events)...)
 	}
 	add(o.QuorumServes != nil, o.QuorumServes)
-	add(true, &checkers.Availability{}, &checkers.Clocks{})
+	add(true, &statistics.Availability{}, &statistics.Clocks{})
 	add(facts.GoTest == nil,
-		&checkers.Faults{
+		&coverage.Faults{
 			Planned: facts.Planned, Stopped: facts.Alarm != nil, Unlinked: facts.LinksUnused, DirectClients: facts.DirectClients,
 		})
-	add(true, &checkers.Coverage{Demands: coverageOf(run.Schedule)}, &checkers.Stats{MinimumOK: o.MinOK})
+	add(true, &coverage.Coverage{Demands: coverageOf(run.Schedule)}, &statistics.Stats{MinimumOK: o.MinOK})
 	add(run.Schedule.Script != nil, rules.Checker{Script: run.Schedule.Script})
 	add(facts.GoTest != nil, stops{facts.GoTest}, injections{facts.Planned})
-	add(len(run.Fsyncs) > 0 && facts.SharedClock, &checkers.Fsyncs{Records: run.Fsyncs})
-	add(len(run.Messages) > 0, checkers.Messages{})
-	add(len(run.Assertions) > 0, &checkers.Assertions{})
-	add(len(run.Damaged) > 0, checkers.Integrity{})
+	add(len(run.Fsyncs) > 0 && facts.SharedClock, &traces.Fsyncs{Records: run.Fsyncs})
+	add(len(run.Messages) > 0, statistics.Messages{})
+	add(len(run.Assertions) > 0, &processes.Assertions{})
+	add(len(run.Damaged) > 0, coverage.Integrity{})
 	setAside := setAsideIn(run)
 	add(len(setAside) > 0, aside.Checker(setAside))
 	return append(all, o.Registered...)
@@ -132,9 +139,9 @@ func WithFaults(run *checkers.Run) *checkers.Run {
 }
 
 // coverageOf returns the coverage that a schedule demands.
-func coverageOf(planned schedule.Schedule) (all []checkers.Demand) {
+func coverageOf(planned schedule.Schedule) (all []coverage.Demand) {
 	for _, d := range planned.Coverage {
-		demand := checkers.Demand{
+		demand := coverage.Demand{
 			What: d.String(), Params: d.Params, Leader: d.Leader, Times: d.Times, InForce: d.InForce, Operations: d.Operations,
 		}
 		if d.Fault != "" {

@@ -9,6 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
@@ -19,16 +21,16 @@ import (
 func judgeWithDoubts(ctx context.Context, run *judged, all []checkers.Checker) []checkers.Result {
 	run.Doubts = slices.Concat(run.Doubts, doubtsAboutVoters(run), doubts.Of(all, run.Run))
 	for _, checker := range all {
-		if traces, is := checker.(*checkers.Invariants); is && refutesStatuses(ctx, traces, run.Run) {
+		if traces, is := checker.(*traces.Invariants); is && refutesStatuses(ctx, traces, run.Run) {
 			run.RefutedByTraces = []string{statuses.Checker{}.Name()}
 		}
 	}
-	return checkers.JudgeAll(ctx, run.Run, all)
+	return judging.JudgeAll(ctx, run.Run, all)
 }
 
 // refutesStatuses reports whether complete traces satisfy the invariant that the statuses seem to violate. The traces
 // from the hooks of a library do not count, because they can end early.
-func refutesStatuses(ctx context.Context, traces *checkers.Invariants, run *checkers.Run) bool {
+func refutesStatuses(ctx context.Context, traces *traces.Invariants, run *checkers.Run) bool {
 	suspected, found := statuses.Suspected(run.History)
 	if !found || traces.Observed || len(run.Traces) == 0 {
 		return false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -26,7 +27,7 @@ func TestAChangeWithoutARequestExplainsOnlyLaterFindingsThatDependOnTheVoters(t 
 			{Process: histories.Observer, Time: 2 * time.Second, F: histories.Probed, Key: c.demand, Error: "no"},
 			{Process: histories.Observer, Time: 4 * time.Second, F: evidence.MembersUnasked, Since: c.since},
 		}}
-		got := judgeWithDoubts(t.Context(), withTimeline(run, nil), checkers.Probes(run.History))[0]
+		got := judgeWithDoubts(t.Context(), withTimeline(run, nil), service.Probes(run.History))[0]
 		if got.Verdict != c.want || strings.Contains(got.Summary, "manages-members") != (c.want == checkers.Unknown) {
 			t.Errorf("%+v: %s: %s", c, got.Verdict, got.Summary)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
@@ -74,7 +75,7 @@ func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, famil
 			before[i] = asKnownStaleRead(run.refine(f), run)
 		}
 	}
-	result = checkers.ApplyExcuses(run.Run, result.WithFindings(before...))
+	result = excuses.ApplyExcuses(run.Run, result.WithFindings(before...))
 	for i, f := range result.Findings()[:len(before)] {
 		if before[i].Excuse == nil && f.IsExcusedBy(checkers.RuleKnown) {
 			occurrence := run.Occurrences[slices.IndexFunc(run.Occurrences, f.IsExplainedBy)]

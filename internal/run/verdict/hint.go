@@ -117,7 +117,7 @@ func removalHint(end *checkers.ProcessEnd, run *judged, o Options) string {
 	if end == nil || end.Exit == nil || !isOutsideCluster(run, end.Node, end.Time) {
 		return ""
 	}
-	line, isCrash := checkers.CauseOf(end.Exit.Tail)
+	line, isCrash := crashes.Reason(end.Exit.Tail)
 	if isCrash || end.Exit.Signal != "" {
 		return ""
 	}
@@ -206,7 +206,7 @@ func entryForExit(status string, output []string) known.Entry {
 	if crashes.IsFatal(output[0]) {
 		return suggestFrom(known.Crash, output)
 	}
-	if _, isCrash := checkers.CauseOf(output); isCrash { // the program may have survived an exception
+	if _, isCrash := crashes.Reason(output); isCrash { // the program may have survived an exception
 		messages := lists.Filter(output[1:], unindented.MatchString)
 		output = slices.Concat(output[:1], messages[max(0, len(messages)-maxSuggestedLines+1):])
 	}

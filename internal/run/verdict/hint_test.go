@@ -9,6 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -16,7 +18,7 @@ import (
 // hint returns the title of a run and its hint.
 func (s *script) hint(t *testing.T, checker checkers.Checker, added ...checkers.Checker) string {
 	s.Nodes = []string{"n1", "n2", "n3"}
-	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), WithFaults(&s.Run), []checkers.Checker{checker})}
+	j := &rundir.Judgement{Results: judging.JudgeAll(t.Context(), WithFaults(&s.Run), []checkers.Checker{checker})}
 	Conclude(j)
 	SetTitle(j, &s.Run)
 	return j.Title + "\n" + hintFor(j, withTimeline(&s.Run, nil), Options{Registered: added}, nil)
@@ -72,7 +74,7 @@ func TestAnExitAfterARemovalLeadsToItsKey(t *testing.T) {
 		s.do("write", "n1", 1)
 		s.fault(c.fault, "n1", histories.Inject, histories.TookEffect)
 		s.exit("n1", c.output)
-		if got := s.hint(t, new(checkers.Exits)); !strings.Contains(got, c.want) {
+		if got := s.hint(t, new(processes.Exits)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -57,7 +58,7 @@ func separateKnown(ctx context.Context, results []checkers.Result, run *judged, 
 	if len(k.list) == 0 {
 		return k
 	}
-	if checkers.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
+	if judging.Overall(results) == checkers.Invalid { // otherwise no finding needs the logs
 		run.Occurrences = occurrencesOf(k.list, run)
 	}
 	k.counts = lists.Map(k.list, func(e known.Entry) known.Count { return known.Count{Entry: e} })
@@ -144,7 +145,7 @@ func (k *knownFindings) recheck(ctx context.Context, results []checkers.Result, 
 		for i := range found {
 			earlier[i] = append(earlier[i], lists.Map(found[i], func(f knownFinding) checkers.Finding { return f.Finding })...)
 		}
-		copy(results, checkers.JudgeAll(ctx, &relaxed, all))
+		copy(results, judging.JudgeAll(ctx, &relaxed, all))
 		found = k.excuse(results)
 	}
 	for i, result := range results {

@@ -18,6 +18,9 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -57,14 +60,14 @@ func (s *script) judge(t *testing.T, list known.List, others ...checkers.Checker
 		s.History[len(s.History)-2].Key = "other"
 	}
 	s.Known = list.Has
-	workload := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(checkers.Revisions)}
+	workload := []checkers.Checker{&linearizability.Checker{Object: linearizability.Register}, new(operations.Revisions)}
 	o := Options{Known: list, Workload: workload}
-	results := checkers.JudgeAll(t.Context(), &s.Run, slices.Concat(o.Workload, others))
+	results := judging.JudgeAll(t.Context(), &s.Run, slices.Concat(o.Workload, others))
 	total := 0
 	for _, c := range separateKnown(t.Context(), results, withTimeline(&s.Run, nil), o).counts {
 		total += c.Count
 	}
-	overall := checkers.Overall(results)
+	overall := judging.Overall(results)
 	_, kind := TitleOf(string(overall), results, &s.Run, nil)
 	return overall, kind, total
 }
@@ -136,7 +139,7 @@ func TestAKnownCrashHidesNoOtherCrash(t *testing.T) {
 		if err := os.WriteFile(s.Logs["n1"], []byte(log), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, kind, count := s.judge(t, list, new(checkers.Exits), new(checkers.Logs)); kind != c.kind || count != c.count {
+		if _, kind, count := s.judge(t, list, new(processes.Exits), new(processes.Logs)); kind != c.kind || count != c.count {
 			t.Errorf("%s: %q with %d known, want %q with %d", name, kind, count, c.kind, c.count)
 		}
 	}
@@ -144,7 +147,7 @@ func TestAKnownCrashHidesNoOtherCrash(t *testing.T) {
 
 // hinted returns the entries that the hint for a run adds to the system file.
 func hinted(t *testing.T, s *script, all ...checkers.Checker) known.List {
-	j := &rundir.Judgement{Results: checkers.JudgeAll(t.Context(), &s.Run, all)}
+	j := &rundir.Judgement{Results: judging.JudgeAll(t.Context(), &s.Run, all)}
 	Conclude(j)
 	SetTitle(j, &s.Run)
 	_, lines, _ := strings.Cut(hintFor(j, withTimeline(&s.Run, nil), Options{}, nil), "file:\n")
@@ -200,15 +203,15 @@ func TestTheHintForAnExitHidesNoOtherExit(t *testing.T) {
 		"cannot decode\na ping failed, retrying", "cannot apply\na ping failed, retrying",
 	}
 	for _, first := range outputs {
-		list := hinted(t, exited(first), new(checkers.Exits))
+		list := hinted(t, exited(first), new(processes.Exits))
 		for _, second := range outputs {
-			got, _, _ := exited(strings.ReplaceAll(second, "0.1", "0.2")).judge(t, list, new(checkers.Exits))
+			got, _, _ := exited(strings.ReplaceAll(second, "0.1", "0.2")).judge(t, list, new(processes.Exits))
 			if (got == checkers.Valid) != (first == second) {
 				t.Errorf("%q is %s with %v", second, got, list)
 			}
 		}
 	}
-	if list := hinted(t, exited(strings.Repeat("dialing\n", 15)), new(checkers.Exits)); len(list) > 0 {
+	if list := hinted(t, exited(strings.Repeat("dialing\n", 15)), new(processes.Exits)); len(list) > 0 {
 		t.Errorf("output without a reason gives %v", list)
 	}
 }
@@ -224,11 +227,11 @@ func TestAKnownAssertionHidesNoOther(t *testing.T) {
 		}
 		return &script{checkers.Run{Assertions: map[string][]string{"n1": {path}}}}
 	}
-	list := hinted(t, violating("b (1)"), new(checkers.Assertions))
+	list := hinted(t, violating("b (1)"), new(processes.Assertions))
 	for other, want := range map[string]checkers.Verdict{
 		"b (1)": checkers.Valid, "a": checkers.Invalid, "b (1) too": checkers.Invalid,
 	} {
-		if got, _, count := violating("b (1)", other).judge(t, list, new(checkers.Assertions)); got != want || count != 1 {
+		if got, _, count := violating("b (1)", other).judge(t, list, new(processes.Assertions)); got != want || count != 1 {
 			t.Errorf("%q is %s with %v, and %d are known", other, got, list, count)
 		}
 	}
@@ -237,7 +240,7 @@ func TestAKnownAssertionHidesNoOther(t *testing.T) {
 func TestEveryKindThatACheckerNamesCanBeKnown(t *testing.T) {
 	named := regexp.MustCompile(`(?:found\.Add(?:Order)?\(| Anomaly = | Guarantee = )"([^"]*\w)"`)
 	kinds := Kinds()
-	for _, dir := range []string{"../../../checkers", "../../../workloads"} {
+	for _, dir := range []string{"../../../checkers", "../../checkers", "../../../workloads"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 				return err
@@ -309,7 +312,7 @@ func TestAKnownCrashDoesNotCountForAnEntryWhoseLogDoesNotMatch(t *testing.T) {
 	s := new(script)
 	s.Known = list.Has
 	s.exit("n1", "panic: failed to find local ID in cluster members")
-	results := checkers.JudgeAll(t.Context(), &s.Run, []checkers.Checker{new(checkers.Exits)})
+	results := judging.JudgeAll(t.Context(), &s.Run, []checkers.Checker{new(processes.Exits)})
 	k := separateKnown(t.Context(), results, withTimeline(&s.Run, nil), Options{Known: list})
 	if got := known.Occurred(k.counts); len(got) != 1 || !strings.Contains(got[0].Name, "21966") {
 		t.Errorf("counted %v, want only etcd 21966", got)

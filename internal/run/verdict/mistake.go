@@ -9,6 +9,11 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -40,7 +45,7 @@ func (t *trial) mistake(results []checkers.Result) mistake {
 		term, shared = t.termOfFirstLeaders(results)
 	}
 	// Without terms, a system in which every node accepts writes may call all of them leaders.
-	if !shared || term == 0 && checkers.Overall(results) != checkers.Invalid {
+	if !shared || term == 0 && judging.Overall(results) != checkers.Invalid {
 		return mistake{}
 	}
 	when := "at once"
@@ -98,11 +103,11 @@ func (t *trial) addMistake(j *rundir.Judgement, m mistake, run *checkers.Run) {
 			run.Doubts = append(run.Doubts, doubt)
 		}
 		if r.Checker != rundir.NeedSystemFile { // Whatever else the file lacks may follow from the mistake.
-			all = append(all, checkers.ApplyExcuses(run, r))
+			all = append(all, excuses.ApplyExcuses(run, r))
 		}
 	}
 	j.Results = all
-	if checkers.Overall(all) != checkers.Invalid && !slices.Contains(j.Missing, rundir.NeedSystemFile) {
+	if judging.Overall(all) != checkers.Invalid && !slices.Contains(j.Missing, rundir.NeedSystemFile) {
 		j.Missing = append(j.Missing, rundir.NeedSystemFile)
 	}
 }
@@ -112,15 +117,15 @@ const mistakeReason = "this may follow from the mistake in the system file"
 // recordCheckers judge what the nodes record or report about themselves. A condition that fails is false, so it cannot
 // even invent a second leader.
 var recordCheckers = []checkers.Checker{
-	&checkers.Leaders{}, &checkers.Votes{}, &checkers.AppliedEntries{}, &checkers.Invariants{}, &checkers.Agreement{},
-	&checkers.Assertions{}, machines.Checker{},
+	&consensus.Leaders{}, &consensus.Votes{}, &consensus.AppliedEntries{}, &traces.Invariants{}, &consensus.Agreement{},
+	&processes.Assertions{}, machines.Checker{},
 }
 
 // canMislead reports whether a mistake can make a checker find a wrong answer or a timeout in a correct system.
 func (t *trial) canMislead(m mistake, checker string) bool {
 	isNamed := func(c checkers.Checker) bool { return c.Name() == checker }
 	switch {
-	case isNamed(&checkers.Logs{}): // No setup causes a data race.
+	case isNamed(&processes.Logs{}): // No setup causes a data race.
 		return false
 	case m.part == doubts.PartIndexes: // The checkers know that a status may lack its indexes.
 		return false

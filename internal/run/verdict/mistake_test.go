@@ -8,6 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -50,7 +52,7 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "any", Verdict: c.verdict, Evidence: c.evidence}}}
 		tried := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
 		tried.addMistake(j, tried.mistake(j.Results), new(checkers.Run))
-		got := checkers.Overall(j.Results)
+		got := judging.Overall(j.Results)
 		if c.want == "" && (got != c.verdict || j.Mistake != "") {
 			t.Errorf("%s: %s: %s", name, got, j.Mistake)
 		}
@@ -79,7 +81,7 @@ func TestBypassedLinksNameAnUndecidedRun(t *testing.T) {
 }
 
 func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
-	workload := &checkers.Stats{} // Any checker can stand for those of a workload.
+	workload := &statistics.Stats{} // Any checker can stand for those of a workload.
 	kill := histories.Event{
 		Time: 5 * time.Second, Process: histories.Nemesis,
 		Fault: &histories.Fault{ID: 1, Name: "kill", Phase: histories.Inject, Nodes: []string{"n1"}},
@@ -111,7 +113,7 @@ func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
 			if kept := j.Results[1]; j.Mistake == "" || kept.Evidence == nil || len(kept.Findings()) != 1 {
 				t.Errorf("%s: the mistake or the finding is lost: %+v", name, j)
 			}
-			return string(checkers.Overall(j.Results))
+			return string(judging.Overall(j.Results))
 		})
 		// A wrong index explains no finding.
 		if want := "invalid " + c.want; got != want {

@@ -13,7 +13,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -28,7 +31,7 @@ var mountPointError = lazy.Compile(`(?i)resource busy|operation not supported|\b
 // causes. The kernel returns these errors without asking the disk layer, so only its answers and its log can tell.
 func allowForMount(j *rundir.Judgement, run *rundir.Run, evidence *checkers.Run) {
 	isMounted := !run.Facts.Virtual && run.Schedule.Needs(faultspec.Disks)
-	hasPassed := checkers.Overall(j.Results) == checkers.Valid && len(j.Failures) == 0
+	hasPassed := judging.Overall(j.Results) == checkers.Valid && len(j.Failures) == 0
 	if !isMounted || hasPassed {
 		return
 	}
@@ -45,7 +48,7 @@ func allowForMount(j *rundir.Judgement, run *rundir.Run, evidence *checkers.Run)
 	})
 	evidence.Breaches = slices.Concat(mounts, evidence.Breaches)
 	for i, result := range j.Results {
-		j.Results[i] = checkers.ApplyExcuses(evidence, result)
+		j.Results[i] = excuses.ApplyExcuses(evidence, result)
 	}
 	j.Notes = append(j.Notes, fmt.Sprintf("an error on %s may come from the test: %.200q. For disk faults "+
 		"Capsize mounts a file system over the data directory, so no file can be renamed or linked into it or out of it, "+
@@ -63,7 +66,7 @@ func findMountError(run *rundir.Run) (node, text string) {
 		if e.Exit == nil {
 			continue
 		}
-		if cause, _ := checkers.CauseOf(e.Exit.Tail); mountPointError.MatchString(cause) {
+		if cause, _ := crashes.Reason(e.Exit.Tail); mountPointError.MatchString(cause) {
 			return e.Node, cause
 		}
 	}

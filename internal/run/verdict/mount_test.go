@@ -7,8 +7,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -37,7 +38,7 @@ func TestAnErrorOfTheMountMakesAViolationUnknown(t *testing.T) {
 				{Node: "n1", Error: c.answer}, {Node: "n1", Exit: &histories.Exit{Tail: []string{c.exit}}},
 			}},
 		}, &checkers.Run{Nodes: []string{"n1"}})
-		if got := checkers.Overall(j.Results); (got == checkers.Unknown) != c.unknown || (len(j.Notes) > 0) != c.unknown {
+		if got := judging.Overall(j.Results); (got == checkers.Unknown) != c.unknown || (len(j.Notes) > 0) != c.unknown {
 			t.Errorf("%s: %s, with the notes %q", name, got, j.Notes)
 		}
 	}

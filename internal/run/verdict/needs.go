@@ -7,6 +7,10 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/coverage"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -34,11 +38,11 @@ var needs = []need{
 		lack: (*trial).unformed, title: "The cluster did not form",
 	},
 	{
-		name: rundir.NeedOperations, checker: new(checkers.Stats).Name(),
+		name: rundir.NeedOperations, checker: new(statistics.Stats).Name(),
 		demand: "At least `--min-ok` operations succeeded, and not only reads.",
 	},
 	{
-		name: rundir.NeedFaults, checker: new(checkers.Faults).Name(),
+		name: rundir.NeedFaults, checker: new(coverage.Faults).Name(),
 		demand: "Every planned fault [took effect and was healed](faults.md#verification-and-healing), and no node " +
 			"answered while it was supposed to be down.",
 	},
@@ -50,7 +54,7 @@ var needs = []need{
 		lack: (*trial).untestedFaults, title: "Too little succeeded after the first fault",
 	},
 	{
-		name: rundir.NeedRecovery, checker: new(checkers.Liveness).Name(),
+		name: rundir.NeedRecovery, checker: new(service.Liveness).Name(),
 		demand: "After healing, each node answered as well as [a healthy node in its role](#followers) does.",
 		lack:   (*trial).unrecovered, title: "A node answers worse than the others after healing",
 	},
@@ -105,7 +109,7 @@ func newTrial(run *rundir.Run, line *timeline.Timeline, o Options) *trial {
 // addMissing names the needs that a run does not meet, and adds an unknown result where no checker has one. A violation
 // needs none of them, and is often the reason why they are missing.
 func (t *trial) addMissing(j *rundir.Judgement) {
-	if checkers.Overall(j.Results) == checkers.Invalid {
+	if judging.Overall(j.Results) == checkers.Invalid {
 		return
 	}
 	j.Features = t.features()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -11,7 +12,7 @@ import (
 // unusedSelector is the second result of [unmatched]. A user who accepts incomplete checks gets only the notes, and so
 // do the runs that were saved when that was the default.
 func (t *trial) addOmission(j *rundir.Judgement, unusedSelector string) {
-	if t.options.AllowIncomplete || checkers.Overall(j.Results) != checkers.Valid {
+	if t.options.AllowIncomplete || judging.Overall(j.Results) != checkers.Valid {
 		return
 	}
 	omission := checkers.Result{Verdict: checkers.Unknown}

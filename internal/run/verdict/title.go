@@ -7,6 +7,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/coverage"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
@@ -104,9 +107,9 @@ func undecidedTitle(result *checkers.Result) string {
 		return "No violation was found, but the check is incomplete"
 	}
 	switch result.Checker {
-	case new(checkers.Faults).Name(), new(checkers.Coverage).Name():
+	case new(coverage.Faults).Name(), new(coverage.Coverage).Name():
 		return "The faults did not take effect as planned"
-	case new(checkers.Stats).Name():
+	case new(statistics.Stats).Name():
 		return "Too few operations succeeded for a verdict"
 	case aside.Name:
 		return "An observation may be a violation, or a habit of the system"
@@ -149,7 +152,7 @@ func Headline(verdict string, results []checkers.Result) string {
 
 // sentenceOf returns the summary of a result on one line, without the output of a process that has exited.
 func sentenceOf(r checkers.Result) string {
-	if r.Checker == new(checkers.Exits).Name() {
+	if r.Checker == new(processes.Exits).Name() {
 		r.Summary, _, _ = strings.Cut(r.Summary, "\n")
 	}
 	return words.OneLine(r.Summary)

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -110,7 +111,7 @@ func titleOfHistory(t *testing.T, parts ...[]histories.Event) string {
 	}
 	run := runWith(history)
 	register := &linearizability.Checker{Object: linearizability.Register}
-	title, _ := TitleOf("invalid", checkers.JudgeAll(t.Context(), run, []checkers.Checker{register}), run, nil)
+	title, _ := TitleOf("invalid", judging.JudgeAll(t.Context(), run, []checkers.Checker{register}), run, nil)
 	return title
 }
 

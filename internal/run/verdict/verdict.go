@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -70,7 +71,7 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 				"confirm, which is a bug in the checker: %s", alarm.Checker, alarm.Why),
 		})
 	}
-	if (checkers.Overall(j.Results) == checkers.Invalid || familiar.keepsDown) && len(losses) == 0 {
+	if (judging.Overall(j.Results) == checkers.Invalid || familiar.keepsDown) && len(losses) == 0 {
 		demoteConsequences(j, events)
 	}
 	allowForMount(j, run, evidence)
@@ -121,7 +122,7 @@ func Conclude(j *rundir.Judgement) {
 	for _, problem := range j.Failures {
 		j.Problems = append(j.Problems, problem.Text)
 	}
-	j.Status = statusOf(checkers.Overall(j.Results), len(j.Failures) > 0)
+	j.Status = statusOf(judging.Overall(j.Results), len(j.Failures) > 0)
 	j.Verdict = j.Status.String()
 	j.Incomplete = slices.ContainsFunc(j.Results, func(r checkers.Result) bool { return r.Incomplete })
 	noteIncomplete(j)
@@ -150,7 +151,7 @@ func noteIncomplete(j *rundir.Judgement) {
 			"require-complete is false"
 		j.Notes = append(j.Notes, caveat)
 		j.Caveats = append(j.Caveats, caveat)
-	case j.Status == rundir.StatusUnknown && checkers.Overall(lists.Filter(j.Results, isProven)) == checkers.Valid:
+	case j.Status == rundir.StatusUnknown && judging.Overall(lists.Filter(j.Results, isProven)) == checkers.Valid:
 		j.Notes = append(j.Notes, "no violation was found; to accept that without a proof, pass --require-complete=false")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -108,7 +109,7 @@ func TestARuleDoesNotHoldIfAnyAttemptSawWhatItForbids(t *testing.T) {
 			run := &checkers.Run{History: history}
 			// The doubts turn a finding that the setup may explain into an undecided one.
 			run.Doubts = checker.Doubts(run)
-			got := checkers.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
+			got := judging.JudgeAll(t.Context(), run, []checkers.Checker{checker})[0]
 			if got.Verdict != c.want {
 				t.Errorf("the verdict is %s (%s), want %s", got.Verdict, got.Summary, c.want)
 			}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // Registers the faults that schedule.Faults returns.
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // Registers the faults that schedule.Faults returns.
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -163,7 +163,7 @@ func TestFixedValuesStay(t *testing.T) {
 
 func TestNoStepNeedsWhatTheSystemLacks(t *testing.T) {
 	system := System{Leaderless: true, MinNodes: 3, MaxNodes: 5, Works: func(f schedule.Fault, p schedule.Params) bool {
-		return f.About().GroupName() != "kill" && !p.Is("clients", "only")
+		return f.About().Group != "kill" && !p.Is("clients", "only")
 	}}
 	for _, test := range drawn(system, Test{}) {
 		if test.Nodes < 3 || test.Nodes > 5 {

@@ -68,7 +68,7 @@ func (g group) about() *schedule.About { return g[0][0].about }
 
 // isCommon reports whether a group is drawn more often than the others.
 func (g group) isCommon() bool {
-	name := g.about().GroupName()
+	name := g.about().Group
 	return name == "partition" || name == "kill"
 }
 
@@ -240,7 +240,7 @@ func (f *faults) lanesBesideScenario() laneCounts {
 // groupsFor returns the templates that need no more than maxNodes nodes, arranged by their groups and faults.
 func (f *faults) groupsFor(maxNodes int) (groups []group) {
 	for _, c := range lists.Filter(f.templates, func(c template) bool { return c.Least <= maxNodes }) {
-		i := slices.IndexFunc(groups, func(g group) bool { return g.about().GroupName() == c.about.GroupName() })
+		i := slices.IndexFunc(groups, func(g group) bool { return g.about().Group == c.about.Group })
 		if i < 0 {
 			groups = append(groups, group{{c}})
 			continue

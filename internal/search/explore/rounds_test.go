@@ -202,7 +202,7 @@ func TestWhatAccompaniesTheRounds(t *testing.T) {
 
 func TestRoundsKeepToWhatIsSetAndToWhatTheSystemHas(t *testing.T) {
 	system := System{AwaitsRecovery: true, Leaderless: true, Works: func(f schedule.Fault, _ schedule.Params) bool {
-		return f.About().GroupName() != "kill"
+		return f.About().Group != "kill"
 	}}
 	for _, test := range drawn(system, Test{Nodes: 2, Rate: 7}) {
 		if test.Nodes != 2 || test.Rate != 7 || test.Schedule.NeedingLeader() > 0 || test.Schedule.Uses("kill") {

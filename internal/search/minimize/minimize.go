@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -120,6 +119,3 @@ func applyPass(ctx context.Context, c Case, fails func(context.Context, Case) (b
 	}
 	return c, nil
 }
-
-// Repetitions is [recurrence.Repetitions].
-func Repetitions(runs int, confidence float64) int { return recurrence.Repetitions(runs, confidence) }

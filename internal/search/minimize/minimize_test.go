@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

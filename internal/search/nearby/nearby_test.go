@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

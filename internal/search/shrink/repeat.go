@@ -21,25 +21,18 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Case holds the parameters of a test that can be reduced: its faults, duration, nodes, clients, keys and rate.
-type Case = minimize.Case
-
 // Minimize returns the smallest case that it finds to fail like the first one. After an error, such as the end of ctx,
 // the case is the smallest so far.
-func Minimize(ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error)) (Case, error) {
+func Minimize(ctx context.Context, c minimize.Case, fails func(ctx context.Context, c minimize.Case) (bool, error)) (minimize.Case, error) {
 	return minimize.Minimize(ctx, c, fails)
 }
-
-// Repetitions returns how often a case must pass before it counts as not failing, with the wanted confidence. runs is
-// how often the smallest case so far ran until it failed.
-func Repetitions(runs int, confidence float64) int { return minimize.Repetitions(runs, confidence) }
 
 // earlyRepetitions is how often a test is repeated only up to the time of its violation.
 const earlyRepetitions = 8
 
 // repeat returns a case that fails again. If a violation stopped the first run early, it tries that part before the
 // whole test, since most repetitions of a rare failure pass and so take all of their time.
-func (s *search) repeat(ctx context.Context, first Case) (_ Case, fails bool, err error) {
+func (s *search) repeat(ctx context.Context, first minimize.Case) (_ minimize.Case, fails bool, err error) {
 	if limit := (s.stopped*5/4 + time.Second).Round(time.Millisecond); s.stopped > 0 && limit < first.TimeLimit {
 		early := minimize.Until(first, limit)
 		if fails, err = s.failsWithin(ctx, early, earlyRepetitions); fails || err != nil {
@@ -51,11 +44,11 @@ func (s *search) repeat(ctx context.Context, first Case) (_ Case, fails bool, er
 }
 
 // fails repeats a case until it fails like the first one, or has passed often enough.
-func (s *search) fails(ctx context.Context, c Case) (bool, error) {
-	return s.failsWithin(ctx, c, Repetitions(s.result.Runs, s.options.Confidence))
+func (s *search) fails(ctx context.Context, c minimize.Case) (bool, error) {
+	return s.failsWithin(ctx, c, recurrence.Repetitions(s.result.Runs, s.options.Confidence))
 }
 
-func (s *search) failsWithin(ctx context.Context, c Case, wanted int) (bool, error) {
+func (s *search) failsWithin(ctx context.Context, c minimize.Case, wanted int) (bool, error) {
 	t := s.testOf(c)
 	if t.validate() != nil {
 		return false, nil // such as a fault on a node that is gone
@@ -204,7 +197,7 @@ type test struct {
 
 func (t test) validate() error { return t.options.Validate(t.plan) }
 
-func (s *search) testOf(c Case) test {
+func (s *search) testOf(c minimize.Case) test {
 	t := test{plan: s.plan, options: s.options.Each}
 	t.plan.TimeLimit = c.TimeLimit
 	t.plan.Nodes = c.Nodes

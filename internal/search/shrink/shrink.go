@@ -41,7 +41,7 @@ type Options struct {
 
 // Result is the smallest test that was found.
 type Result struct {
-	Before, After Case
+	Before, After minimize.Case
 	Report        string // of its failed run
 	Command       string // that repeats it
 	Runs          int    // how often it ran until it failed
@@ -148,12 +148,12 @@ func (s *search) linkLatest(original string) {
 }
 
 // minimize returns the smallest case that fails. c may end earlier than the first run.
-func (s *search) minimize(ctx context.Context, c Case) (Case, error) {
+func (s *search) minimize(ctx context.Context, c minimize.Case) (minimize.Case, error) {
 	if len(s.suspects) == 0 {
 		return Minimize(ctx, c, s.fails)
 	}
 	inTime := lists.Map(s.suspects, func(steps []schedule.Step) []schedule.Step {
-		return minimize.Until(Case{Steps: steps, TimeLimit: s.result.Before.TimeLimit}, c.TimeLimit).Steps
+		return minimize.Until(minimize.Case{Steps: steps, TimeLimit: s.result.Before.TimeLimit}, c.TimeLimit).Steps
 	})
 	return minimize.WithSuspects(ctx, c, inTime, s.fails)
 }
@@ -172,21 +172,21 @@ func (s *search) unchanged(dir harness.Directory) (*Result, error) {
 }
 
 // open reads what a run directory says about its test.
-func open(dir harness.Directory, options Options, progress io.Writer) (*search, Case, error) {
+func open(dir harness.Directory, options Options, progress io.Writer) (*search, minimize.Case, error) {
 	plan, err := harness.LoadPlan(dir.Plan())
 	if err != nil {
-		return nil, Case{}, err
+		return nil, minimize.Case{}, err
 	}
-	facts, err := harness.LoadFacts(dir)
+	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
-		return nil, Case{}, err
+		return nil, minimize.Case{}, err
 	}
 	digest, err := harness.LoadDigest(dir)
 	if err != nil {
-		return nil, Case{}, err
+		return nil, minimize.Case{}, err
 	}
 	if digest.Verdict != harness.StatusInvalid.String() {
-		return nil, Case{}, &harness.UsageError{
+		return nil, minimize.Case{}, &harness.UsageError{
 			Reason: fmt.Sprintf("%s: the verdict is %q, and only an invalid run can be shrunk", dir, digest.Verdict),
 		}
 	}
@@ -198,7 +198,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	s.run = s.runOnce
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
-		return nil, Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
+		return nil, minimize.Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
 			strings.Join(digest.By, ", "))
 	}
 	s.schedule = dir.Resolved()
@@ -211,7 +211,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		err = nil
 	}
 	if err != nil {
-		return nil, Case{}, err
+		return nil, minimize.Case{}, err
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
 	s.script = faults.Script
@@ -221,7 +221,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	if !s.seeded && facts.Alarm != nil && s.script == nil {
 		s.stopped = facts.Alarm.At
 	}
-	return s, Case{
+	return s, minimize.Case{
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
 		Keys: plan.Keys, Rate: plan.Rate,
 	}, s.loadFailure(dir, faults.Steps)

@@ -41,7 +41,7 @@ func (s *Subject) CheckFaults() error {
 func (s *Subject) survey() schedule.Survey {
 	survey := s.Described.Survey
 	if survey.Works(WithDefaults("disk")) && s.Timing.WallClock {
-		return survey.Without(agent.LimitIO, "a search slows the disk with the fault disk instead")
+		return survey.Without(faultspec.LimitIO, "a search slows the disk with the fault disk instead")
 	}
 	return survey
 }
@@ -96,7 +96,7 @@ func (s *Subject) worksCached(fault schedule.Fault, params schedule.Params) bool
 // end of a process or about its disk, unless the user asks for such a fault by its name or its group.
 func (s *Subject) claims(about *schedule.About, params schedule.Params) bool {
 	mayEnd := about.MayEnd != nil && about.MayEnd(params)
-	hitsDisk := slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), agent.LimitIO)
+	hitsDisk := slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), faultspec.LimitIO)
 	needsData := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
 	asked := s.Set[plankey.Nemesis] && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -43,7 +44,7 @@ func Classify(j *rundir.Judgement, waived ...string) Test {
 	}
 	// The order of the cases matters, because a run can match several of them and must count as the gravest one.
 	switch {
-	case checkers.Overall(j.Results) == checkers.Invalid:
+	case judging.Overall(j.Results) == checkers.Invalid:
 		test.Outcome = Violation
 	case HarnessFailed(j):
 		test.Outcome = Failed

@@ -5,6 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
@@ -41,7 +42,7 @@ func harmOf(f checkers.Finding) openbugs.Harm {
 		return openbugs.Outage
 	case f.Class == checkers.ClassCrash:
 		return openbugs.Crash
-	case f.Leaders != nil, f.Checker == new(checkers.Votes).Name(), f.Invariant != nil && concernsElection(f.Invariant):
+	case f.Leaders != nil, f.Checker == new(consensus.Votes).Name(), f.Invariant != nil && concernsElection(f.Invariant):
 		return openbugs.WrongElection
 	case f.Conflict != nil:
 		return openbugs.WrongAnswer

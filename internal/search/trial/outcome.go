@@ -23,7 +23,7 @@ type Outcome struct {
 	// Judgement, Run, Facts and Code are the verdict, the report, the recorded facts and the code coverage of the run.
 	Judgement *harness.Judgement
 	Run       *reports.Run
-	Facts     harness.Facts
+	Facts     rundir.Facts
 	Code      statements.Profile
 	// Took is the real time that the test took, including its start and its checks.
 	Took time.Duration

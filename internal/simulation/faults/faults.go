@@ -16,8 +16,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers the faults
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -12,8 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -50,7 +49,7 @@ func (f *fake) cluster() Cluster {
 	return Cluster{
 		Nodes:  []string{"n1", "n2", "n3", "n4", "n5"},
 		Leader: func() string { return f.leader },
-		Cut: func(pairs []agent.Pair) {
+		Cut: func(pairs []faultspec.Pair) {
 			f.cut = len(pairs)
 			f.say("cut %s", schedule.DescribePairs(pairs))
 		},
@@ -73,9 +72,9 @@ func (f *fake) cluster() Cluster {
 			f.paused[node] = false
 			f.say("resume %s", node)
 		},
-		Shape: func(links []agent.ShapedPair) { f.shaped = len(links); f.say("shape %d", len(links)) },
+		Shape: func(links []faultspec.ShapedPair) { f.shaped = len(links); f.say("shape %d", len(links)) },
 		Rate:  func(node string, rate float64) { f.rates[node] = rate; f.say("rate %s %g", node, rate) },
-		Disk: func(node string, rules []disk.Rule) {
+		Disk: func(node string, rules []faultspec.Rule) {
 			f.rules[node] = len(rules)
 			f.say("disk %s %d", node, len(rules))
 		},

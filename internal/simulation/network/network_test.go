@@ -17,12 +17,11 @@ import (
 	"golang.org/x/net/nettest"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // both are the links between two hosts.
-var both = []agent.Pair{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
+var both = []faultspec.Pair{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
 
 // connected returns the two ends of a connection from n1 to n2.
 func connected(t testing.TB, n *Network) (from, to *Process, client, server net.Conn) {
@@ -256,19 +255,19 @@ func TestDialling(t *testing.T) {
 func TestAShapeDelaysALinkInOneDirection(t *testing.T) {
 	for _, c := range []struct {
 		name        string
-		shape       packets.Shape
+		shape       faultspec.Shape
 		least, most time.Duration
 	}{
-		{"none", packets.Shape{}, 0, maxLatency},
-		{"delay", packets.Shape{Delay: time.Second, Jitter: time.Second / 10}, 9 * time.Second / 10, 11*time.Second/10 + maxLatency},
-		{"loss", packets.Shape{Loss: 0.999}, time.Minute, time.Hour},
-		{"rate", packets.Shape{Rate: 1 << 10}, 8 * time.Second, 8*time.Second + maxLatency},
+		{"none", faultspec.Shape{}, 0, maxLatency},
+		{"delay", faultspec.Shape{Delay: time.Second, Jitter: time.Second / 10}, 9 * time.Second / 10, 11*time.Second/10 + maxLatency},
+		{"loss", faultspec.Shape{Loss: 0.999}, time.Minute, time.Hour},
+		{"rate", faultspec.Shape{Rate: 1 << 10}, 8 * time.Second, 8*time.Second + maxLatency},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := New(1)
 				_, _, client, server := connected(t, n)
-				n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: c.shape}})
+				n.Shape([]faultspec.ShapedPair{{Pair: both[0], Shape: c.shape}})
 				text := string(bytes.Repeat([]byte("x"), 8<<10))
 				write(t, client, text)
 				if took := receive(t, server, text); took < c.least || took > c.most {
@@ -287,7 +286,7 @@ func TestALimitedRateDeliversALargeWritePacketByPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(1)
 		_, _, client, server := connected(t, n)
-		n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: packets.Shape{Rate: 1 << 10}}})
+		n.Shape([]faultspec.ShapedPair{{Pair: both[0], Shape: faultspec.Shape{Rate: 1 << 10}}})
 		text := bytes.Repeat([]byte("x"), 8<<10)
 		write(t, client, string(text))
 		if got, err := server.Read(text); got != packetSize || err != nil {
@@ -297,12 +296,12 @@ func TestALimitedRateDeliversALargeWritePacketByPacket(t *testing.T) {
 }
 
 func TestLossAndALimitedRateEndWithTheirShape(t *testing.T) {
-	for _, shape := range []packets.Shape{{Loss: 0.999}, {Rate: 1}} {
+	for _, shape := range []faultspec.Shape{{Loss: 0.999}, {Rate: 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			const lasts = time.Second
 			n := New(1)
 			from, _, client, server := connected(t, n)
-			n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: shape}})
+			n.Shape([]faultspec.ShapedPair{{Pair: both[0], Shape: shape}})
 			time.AfterFunc(lasts, func() { n.Shape(nil) })
 			dialled := make(chan error)
 			go func() {
@@ -498,7 +497,7 @@ func TestDatagramsAreLostAndDuplicatedButNotSentAgain(t *testing.T) {
 		if len(first) != 1 || len(second) != 1 || second[0] <= first[0] {
 			t.Errorf("two datagrams take %v and %v", first, second)
 		}
-		n.Shape([]agent.ShapedPair{{Pair: both[0], Shape: packets.Shape{Duplicate: 1}}})
+		n.Shape([]faultspec.ShapedPair{{Pair: both[0], Shape: faultspec.Shape{Duplicate: 1}}})
 		if copies := n.Datagram("n1", "n2", 100); len(copies) != 2 {
 			t.Errorf("duplicated: %v", copies)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/story"
 	runtimeline "github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -67,7 +68,7 @@ func TestNoStoryLetsAStoppedNodeAnswer(t *testing.T) {
 		for _, events := range [][]histories.Event{recorded, withAskedNodes(recorded)} {
 			line := runtimeline.New(events, o.Nodes, schedule.FaultEffects(), nil)
 			run := &checkers.Run{Nodes: o.Nodes, History: events}
-			results := checkers.JudgeAll(t.Context(), run, o.Workload.Checkers(checkers.Limits{Timeout: time.Minute}))
+			results := judging.JudgeAll(t.Context(), run, o.Workload.Checkers(checkers.Limits{Timeout: time.Minute}))
 			for _, v := range checkers.Conflicts(results...) {
 				for _, step := range story.Tell(line, story.Failure{Finding: v.Finding()}).Steps {
 					told++

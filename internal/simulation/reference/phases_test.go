@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -61,7 +62,7 @@ func TestTheHealedClusterIsProbedAsInEveryKindOfRun(t *testing.T) {
 		})
 		events := c.test(config).Events
 		c.stop()
-		result := checkers.Probes(events)[0].Check(t.Context(), &checkers.Run{History: events})
+		result := service.Probes(events)[0].Check(t.Context(), &checkers.Run{History: events})
 		if result.Title != want || (result.Verdict == checkers.Valid) != (want == "") {
 			t.Errorf("%s: %s: %s", bug, result.Verdict, result.Summary)
 		}

@@ -14,7 +14,11 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
@@ -76,8 +80,8 @@ func judge(t testing.TB, o *Options, r *Result) string {
 	}
 	run := &checkers.Run{Nodes: o.Nodes, History: r.Events}
 	all := append(o.Workload.Checkers(checkers.Limits{Timeout: time.Minute}),
-		&checkers.Agreement{Promised: true}, &checkers.Exits{}, &checkers.Liveness{Bound: o.RecoveryLimit})
-	for _, result := range checkers.JudgeAll(t.Context(), run, all) {
+		&consensus.Agreement{Promised: true}, &processes.Exits{}, &service.Liveness{Bound: o.RecoveryLimit})
+	for _, result := range judging.JudgeAll(t.Context(), run, all) {
 		if result.EffectiveVerdict() != checkers.Valid {
 			return fmt.Sprintf("%s: %s: %s", result.Checker, result.Verdict, result.Summary)
 		}
@@ -170,7 +174,7 @@ func TestAPanicOfANodeIsAnExit(t *testing.T) {
 	c.runUntil(time.Second, func() bool { return false })
 	c.hosts[0].process.input(func() error { panic("index out of range") })
 	c.runUntil(2*time.Second, func() bool { return false })
-	exits := (&checkers.Exits{NoSetup: true}).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: c.history.Events()})
+	exits := (&processes.Exits{NoSetup: true}).Check(t.Context(), &checkers.Run{Nodes: o.Nodes, History: c.history.Events()})
 	if exits.Verdict != checkers.Invalid || !strings.Contains(exits.Summary, "panic: index out of range") {
 		t.Errorf("%s: %s", exits.Verdict, exits.Summary)
 	}

@@ -56,7 +56,6 @@ type Result struct {
 	Keys       *follow.Record // where the keys of a script were stored; nil without one
 	Traced     uint64         // number of protocol events
 	Lasted     time.Duration  // from the start of the clients
-	WarmUp     []string       // Deprecated: it is empty, because all faults are steps of the schedule.
 }
 
 // settle is the time before the clients start, in which the nodes elect a leader.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads/generators"
@@ -32,7 +33,7 @@ func TestANodeServesBesideAnyFaultThatLeavesAQuorum(t *testing.T) {
 		o.Generator = generators.Stagger(50*time.Millisecond, o.Workload.NewGenerator(seed, o.Clients))
 		r := Run(t.Context(), o)
 		run := &checkers.Run{Nodes: o.Nodes, History: r.Events, Faults: schedule.FaultEffects()}
-		result := (&checkers.QuorumServes{Bound: 15 * time.Second, Partial: true}).Check(t.Context(), run)
+		result := (&service.QuorumServes{Bound: 15 * time.Second, Partial: true}).Check(t.Context(), run)
 		judged := checkers.Find[*checkers.ServingEvidence](result).Judged
 		if result.Verdict != checkers.Valid || judged < time.Duration(len(steps))*(lasts-time.Second) {
 			t.Errorf("seed %d: %s: %s; judged: %s", seed, result.Verdict, result.Summary, judged)
@@ -53,7 +54,7 @@ func TestMembersThatCannotBeChangedBackAreAViolation(t *testing.T) {
 		c.runUntil(10*time.Second, never)
 		c.demandMembers()
 		c.stop()
-		probes := checkers.Probes(c.history.Events())
+		probes := service.Probes(c.history.Events())
 		run := &checkers.Run{History: c.history.Events()}
 		if stuck != (len(probes) == 1 && probes[0].Check(t.Context(), run).Verdict == checkers.Invalid) {
 			t.Errorf("stuck: %t: %v", stuck, probes)

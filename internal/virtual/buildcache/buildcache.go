@@ -108,7 +108,7 @@ func (c Cache) trim(added Key) {
 	kept := 0
 	for _, info := range c.newestFirst() {
 		isOld := time.Since(info.ModTime()) > maxUnused
-		// Other files are removed only when they are old, because earlier releases use them without a lock.
+		// Other files are removed only when they are old, because no lock shows whether they are in use.
 		isEntry := strings.HasSuffix(info.Name(), suffix)
 		isSurplus := isEntry && (kept >= maxEntries || strings.HasPrefix(info.Name(), added.prefix()))
 		path := filepath.Join(string(c), info.Name())

@@ -14,13 +14,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
@@ -304,7 +304,7 @@ func (t *test) exited(n *node, code int, refused string) {
 		if !t.phases.Starter.EarlyExits.Add(exit.String(), cause) {
 			return
 		}
-		if _, crash := checkers.CauseOf(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
+		if _, crash := crashes.Reason(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
 			t.note("%s", launch.ReadyAdvice)
 		}
 		status := exit.String()

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/faults/disktest"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/syncs"
 )
 
@@ -26,7 +27,7 @@ func watchSyncs(t *testing.T, dir string) {
 
 func failPower(t *testing.T, d *Disk) Loss {
 	t.Helper()
-	loss, err := d.PowerFail(t.Context(), PowerAll, 1)
+	loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1)
 	if err != nil || loss.Kept > 0 {
 		t.Fatalf("%+v, %v", loss, err)
 	}

@@ -30,34 +30,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
-// Operations a fault can be on.
-const (
-	OnRead   = faultspec.OnRead
-	OnWrite  = faultspec.OnWrite
-	OnFsync  = faultspec.OnFsync
-	OnCreate = faultspec.OnCreate // and every other change of names
-)
-
-// Effects of a fault.
-const (
-	EffectError = faultspec.EffectError // the operation fails with Errno and changes nothing
-	// an fsync fails, and content that it should have saved is never made durable, though later ones succeed (sizes and
-	// names then are)
-	EffectLose  = faultspec.EffectLose
-	EffectTorn  = faultspec.EffectTorn  // a write leaves a prefix that ends at a sector, and fails with EIO
-	EffectShort = faultspec.EffectShort // a write takes only a part of its bytes, and returns their number
-	EffectFlip  = faultspec.EffectFlip  // one bit of what a read returns is wrong
-	EffectDelay = faultspec.EffectDelay // the operation takes Delay longer, and as long as Rate demands
-	EffectStall = faultspec.EffectStall // the operation waits until the fault is healed
-)
-
-// Power failure modes: what becomes of writes that were not synced.
-const (
-	PowerAll    = faultspec.PowerAll    // each is lost
-	PowerPrefix = faultspec.PowerPrefix // of each file a random prefix of them survives, its last one torn at a sector
-	PowerPages  = faultspec.PowerPages  // each 4 KiB page of them survives or not on its own
-)
-
 const (
 	sectorSize = 512
 	pageSize   = 4096
@@ -65,13 +37,9 @@ const (
 
 var (
 	ErrUnsupported = errors.New("no file system in user space here")
-	ErrInvalid     = faultspec.ErrInvalidRule
 	ErrClosed      = errors.New("the disk layer has ended")
 	ErrBusy        = errors.New("the disk is in use")
 )
-
-// A Rule is one fault.
-type Rule = faultspec.Rule
 
 // A Trip stops the disk at a certain call, so that the program can be killed there: from the Nth fsync on, or from the
 // write that reaches a number of bytes, operations that change something block until the next setting. The counts start
@@ -86,10 +54,10 @@ type Trip struct {
 type Setting struct {
 	// Program is the pid of the first process of the program whose disk fails; that of all others is
 	// well, and what they do counts for no rule and no trip. 0 is every program.
-	Program int    `json:"program,omitempty"`
-	Seed    uint64 `json:"seed,omitempty"` // of every random choice
-	Rules   []Rule `json:"rules,omitempty"`
-	Trip    *Trip  `json:"trip,omitempty"`
+	Program int              `json:"program,omitempty"`
+	Seed    uint64           `json:"seed,omitempty"` // of every random choice
+	Rules   []faultspec.Rule `json:"rules,omitempty"`
+	Trip    *Trip            `json:"trip,omitempty"`
 }
 
 // RuleStats counts the operations that a rule has matched and affected.
@@ -98,11 +66,6 @@ type RuleStats struct {
 	Fired   int64  `json:"fired"`
 	Path    string `json:"path,omitempty"` // of the last file it fired on
 }
-
-// Met is the former name of RuleStats.
-//
-// Deprecated: use [RuleStats].
-type Met = RuleStats
 
 // Stats are what a disk has counted since it was mounted, and its rules since they were set.
 type Stats struct {
@@ -148,14 +111,14 @@ type Options struct {
 // Validate returns an error that wraps [ErrInvalid] if the setting is not valid.
 func (s Setting) Validate() error {
 	if s.Program < 0 {
-		return fmt.Errorf("%w: program %d: want a pid, or 0 for every program", ErrInvalid, s.Program)
+		return fmt.Errorf("%w: program %d: want a pid, or 0 for every program", faultspec.ErrInvalidRule, s.Program)
 	}
 	if err := faultspec.ValidateRules(s.Rules); err != nil {
 		return err
 	}
 	if t := s.Trip; t != nil && !t.isValid() {
 		return fmt.Errorf("%w: trip after %d fsyncs, %d writes or %d bytes: one of them must be above zero",
-			ErrInvalid, t.Fsyncs, t.Writes, t.Bytes)
+			faultspec.ErrInvalidRule, t.Fsyncs, t.Writes, t.Bytes)
 	}
 	return nil
 }

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // layerFormat is how a layer's options are passed to its process.
@@ -120,7 +122,7 @@ func TestPowerFailureTakesOnlyWhatWasNotSynced(t *testing.T) {
 	if err := errors.Join(os.Rename(at("new"), at("old")), os.Remove(at("gone")), os.Mkdir(at("sub"), 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	loss, err := d.PowerFail(t.Context(), PowerAll, 1)
+	loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,10 +143,10 @@ func TestErrorsAndCounts(t *testing.T) {
 	d, dir := covered(t)
 	p := filepath.Join(dir, "a.wal")
 	write(t, p, "x", true)
-	set := func(r Rule) {
+	set := func(r faultspec.Rule) {
 		t.Helper()
 		r.ID = "r"
-		set(t, d, Setting{Seed: 7, Rules: []Rule{r}})
+		set(t, d, Setting{Seed: 7, Rules: []faultspec.Rule{r}})
 	}
 	try := func(do func(f *os.File) error) error {
 		f, err := os.OpenFile(p, os.O_RDWR, 0)
@@ -155,16 +157,16 @@ func TestErrorsAndCounts(t *testing.T) {
 	}
 	writes := func(f *os.File) error { _, err := f.WriteAt(bytes.Repeat([]byte("y"), 2000), 0); return err }
 	for _, c := range []struct {
-		rule Rule
+		rule faultspec.Rule
 		do   func(*os.File) error
 		want error
 	}{
-		{Rule{On: OnFsync, Effect: EffectError, Count: 1}, (*os.File).Sync, syscall.EIO},
-		{Rule{On: OnFsync, Effect: EffectError, Files: "*.snap"}, (*os.File).Sync, nil},
-		{Rule{On: OnFsync, Effect: EffectLose, Count: 1}, (*os.File).Sync, syscall.EIO},
-		{Rule{On: OnWrite, Effect: EffectError, Errno: "ENOSPC", AfterBytes: 100}, writes, syscall.ENOSPC},
-		{Rule{On: OnWrite, Effect: EffectTorn}, writes, syscall.EIO},
-		{Rule{On: OnRead, Effect: EffectError}, func(f *os.File) error { _, err := f.Read(make([]byte, 1)); return err }, syscall.EIO},
+		{faultspec.Rule{On: faultspec.OnFsync, Effect: faultspec.EffectError, Count: 1}, (*os.File).Sync, syscall.EIO},
+		{faultspec.Rule{On: faultspec.OnFsync, Effect: faultspec.EffectError, Files: "*.snap"}, (*os.File).Sync, nil},
+		{faultspec.Rule{On: faultspec.OnFsync, Effect: faultspec.EffectLose, Count: 1}, (*os.File).Sync, syscall.EIO},
+		{faultspec.Rule{On: faultspec.OnWrite, Effect: faultspec.EffectError, Errno: "ENOSPC", AfterBytes: 100}, writes, syscall.ENOSPC},
+		{faultspec.Rule{On: faultspec.OnWrite, Effect: faultspec.EffectTorn}, writes, syscall.EIO},
+		{faultspec.Rule{On: faultspec.OnRead, Effect: faultspec.EffectError}, func(f *os.File) error { _, err := f.Read(make([]byte, 1)); return err }, syscall.EIO},
 	} {
 		set(c.rule)
 		if err := try(c.do); !errors.Is(err, c.want) {
@@ -175,7 +177,7 @@ func TestErrorsAndCounts(t *testing.T) {
 			t.Errorf("%+v: stats %+v %v", c.rule, s, err)
 		}
 	}
-	set(Rule{On: OnRead, Effect: EffectFlip})
+	set(faultspec.Rule{On: faultspec.OnRead, Effect: faultspec.EffectFlip})
 	content := bytes.Repeat([]byte("z"), 600)
 	backing := func() []byte { b, _ := os.ReadFile(p); return b }
 	if err := d.Set(t.Context(), Setting{}); err != nil {
@@ -184,7 +186,7 @@ func TestErrorsAndCounts(t *testing.T) {
 	if err := os.WriteFile(p, content, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	set(Rule{On: OnRead, Effect: EffectFlip})
+	set(faultspec.Rule{On: faultspec.OnRead, Effect: faultspec.EffectFlip})
 	if bytes.Equal(backing(), content) {
 		t.Error("no bit flipped on read")
 	}
@@ -197,7 +199,7 @@ func TestLostFsyncStaysLostThoughTheNextSucceeds(t *testing.T) {
 	d, dir := covered(t)
 	p := filepath.Join(dir, "wal")
 	write(t, p, "one.", true)
-	if err := d.Set(t.Context(), Setting{Rules: []Rule{{ID: "gate", On: OnFsync, Effect: EffectLose, Count: 1}}}); err != nil {
+	if err := d.Set(t.Context(), Setting{Rules: []faultspec.Rule{{ID: "gate", On: faultspec.OnFsync, Effect: faultspec.EffectLose, Count: 1}}}); err != nil {
 		t.Fatal(err)
 	}
 	f, err := os.OpenFile(p, os.O_WRONLY|os.O_APPEND, 0)
@@ -216,7 +218,7 @@ func TestLostFsyncStaysLostThoughTheNextSucceeds(t *testing.T) {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil {
+	if _, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil {
 		t.Fatal(err)
 	}
 	content(t, p, "one.\x00\x00\x00\x00three.")
@@ -237,7 +239,7 @@ func TestWhatIsWrittenAgainAfterALostFsyncIsSaved(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	set(t, d, Setting{Rules: []Rule{{ID: "gate", On: OnFsync, Effect: EffectLose, Count: 1}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "gate", On: faultspec.OnFsync, Effect: faultspec.EffectLose, Count: 1}}})
 	at(0, "lostlostlost")
 	if err := f.Sync(); !errors.Is(err, syscall.EIO) {
 		t.Fatalf("first fsync: %v", err)
@@ -247,7 +249,7 @@ func TestWhatIsWrittenAgainAfterALostFsyncIsSaved(t *testing.T) {
 	if err := errors.Join(f.Truncate(9), f.Sync(), f.Truncate(11), f.Sync()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil {
+	if _, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil {
 		t.Fatal(err)
 	}
 	content(t, p, "..ok..ok.\x00\x00")
@@ -285,7 +287,7 @@ func TestClosedPipeHealsAndUncovers(t *testing.T) {
 	d, dir := covered(t)
 	p := filepath.Join(dir, "wal")
 	write(t, p, "kept", false)
-	if err := d.Set(t.Context(), Setting{Rules: []Rule{{ID: "e", On: OnRead, Effect: EffectError}}}); err != nil {
+	if err := d.Set(t.Context(), Setting{Rules: []faultspec.Rule{{ID: "e", On: faultspec.OnRead, Effect: faultspec.EffectError}}}); err != nil {
 		t.Fatal(err)
 	}
 	_ = d.in.Close()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
@@ -19,7 +20,7 @@ func TestTheLayerFollowsKeysWithoutMeetingAFault(t *testing.T) {
 		return r
 	}
 	report()
-	set(t, d, Setting{Rules: []Rule{{ID: "frozen", On: OnRead, Effect: EffectStall}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "frozen", On: faultspec.OnRead, Effect: faultspec.EffectStall}}})
 	write(t, filepath.Join(dir, "trace"), "k7000003", true)
 	write(t, filepath.Join(dir, "new"), "k7000001", true)
 	if err := os.Rename(filepath.Join(dir, "new"), filepath.Join(dir, "saved")); err != nil {

@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // model says what a disk must hold, by redoing: what is durable, and on top of it what a
@@ -103,9 +104,9 @@ func (c *fileModel) states() [][]byte {
 func (c *fileModel) allows(mode string, got []byte) bool {
 	states := c.states()
 	switch mode {
-	case PowerAll:
+	case faultspec.PowerAll:
 		return bytes.Equal(got, c.disk)
-	case PowerPrefix:
+	case faultspec.PowerPrefix:
 		k := 0
 		for _, s := range c.pending {
 			if s.lost {
@@ -273,7 +274,7 @@ func (m *model) crashed(mode string, got map[string]uint64) error {
 			m.disk, m.pending = n, nil
 			return nil
 		}
-		if i == len(m.pending) || mode == PowerAll {
+		if i == len(m.pending) || mode == faultspec.PowerAll {
 			return fmt.Errorf("after the failure are there %v; durable was %v, visible %v", got, m.disk.paths(), m.visible().paths())
 		}
 		n.apply(m.pending[i])
@@ -480,7 +481,7 @@ func (r *run) fsync(lost bool) {
 		return
 	}
 	if lost {
-		r.ok(r.d.Set(r.Context(), Setting{Rules: []Rule{{ID: "lose", On: OnFsync, Effect: EffectLose}}}))
+		r.ok(r.d.Set(r.Context(), Setting{Rules: []faultspec.Rule{{ID: "lose", On: faultspec.OnFsync, Effect: faultspec.EffectLose}}}))
 	}
 	r.ok(os.Chmod(r.at(path), 0o644)) // so that the fsync commits; package disktest has those that do not
 	err := syncPath(r.at(path))
@@ -507,7 +508,7 @@ func (r *run) fsync(lost bool) {
 }
 
 func (r *run) crash() {
-	mode := rapid.SampledFrom([]string{PowerAll, PowerAll, PowerPrefix, PowerPages}).Draw(r.T, "mode")
+	mode := rapid.SampledFrom([]string{faultspec.PowerAll, faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages}).Draw(r.T, "mode")
 	loss, err := r.d.PowerFail(r.Context(), mode, rapid.Uint64().Draw(r.T, "seed"))
 	r.ok(err)
 	if loss.Kept != 0 {
@@ -635,7 +636,7 @@ func TestTheDiskHoldsWhatTheModelSays(t *testing.T) {
 			rapid.Check(t, func(rt *rapid.T) {
 				runs++
 				root := filepath.Join(dir, strconv.Itoa(runs))
-				if _, err := d.PowerFail(t.Context(), PowerAll, 0); err != nil { // of the run before
+				if _, err := d.PowerFail(t.Context(), faultspec.PowerAll, 0); err != nil { // of the run before
 					rt.Fatal(err)
 				}
 				if err := errors.Join(os.Mkdir(root, 0o755), syncDir(dir)); err != nil {

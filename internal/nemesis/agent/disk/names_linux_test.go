@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestUndoLeavesAloneWhatItDidNotPutThere(t *testing.T) {
@@ -23,7 +25,7 @@ func TestUndoLeavesAloneWhatItDidNotPutThere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	loss, err := d.PowerFail(t.Context(), PowerAll, 1)
+	loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1)
 	if err != nil || loss.Kept != 2 || loss.Names != 0 {
 		t.Errorf("%+v, %v: want 2 kept", loss, err)
 	}
@@ -43,7 +45,7 @@ func TestAMoveOutIsSavedWithTheDirectoryItLeft(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, filepath.Join(from, "wal"), "new", true)
-	loss, err := d.PowerFail(t.Context(), PowerAll, 1)
+	loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1)
 	if err != nil || loss != (Loss{}) {
 		t.Errorf("%+v, %v: want nothing lost", loss, err)
 	}
@@ -59,7 +61,7 @@ func TestAMoveIntoANewDirectorySavesThat(t *testing.T) {
 	if err := errors.Join(os.MkdirAll(filepath.Join(sub, "deep"), 0o755), os.Rename(filepath.Join(dir, "wal"), filepath.Join(sub, "deep", "wal")), syncDir(filepath.Join(sub, "deep"))); err != nil {
 		t.Fatal(err)
 	}
-	if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss != (Loss{}) {
+	if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss != (Loss{}) {
 		t.Errorf("%+v, %v: want nothing lost", loss, err)
 	}
 	content(t, filepath.Join(sub, "deep", "wal"), "durable")
@@ -74,7 +76,7 @@ func TestANewDirectoryIsLostWithAllInIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		write(t, filepath.Join(sub, "wal"), "synced", true)
-		if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Kept != 0 {
+		if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss.Kept != 0 {
 			t.Errorf("%+v, %v", loss, err)
 		}
 		if _, err := os.Stat(sub); (err == nil) != want {
@@ -94,7 +96,7 @@ func TestEveryKindOfNameIsUndone(t *testing.T) {
 		os.Remove(at("gone")), unix.Rename(at("over"), at("covered"))); err != nil {
 		t.Fatal(err)
 	}
-	loss, err := d.PowerFail(t.Context(), PowerAll, 1)
+	loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1)
 	if err != nil || loss.Names != 5 || loss.Kept != 0 {
 		t.Errorf("%+v, %v: want 5 names", loss, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/faults/diskrules"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
 
@@ -71,7 +72,7 @@ func (l *undoLog) pathOf(f *file) string {
 // undoNames takes names back. They are saved in order: where one survives, so do all before.
 func (p *powerFailure) undoNames(l *undoLog) {
 	survive := 0
-	if p.mode != PowerAll && len(l.names) > 0 {
+	if p.mode != faultspec.PowerAll && len(l.names) > 0 {
 		survive = p.random.IntN(len(l.names) + 1)
 	}
 	for _, c := range slices.Backward(l.names[survive:]) {
@@ -89,7 +90,7 @@ func (p *powerFailure) content(f *file) bool {
 	sized := f.lost == 0
 	for _, c := range slices.Backward(f.dropOverwritten(gone, durable)) {
 		p.loss.Bytes += c.n
-		isPage := p.mode == PowerPages && !c.resize
+		isPage := p.mode == faultspec.PowerPages && !c.resize
 		blank := c.lost || isPage
 		if c.restore(f.fd, blank) != nil {
 			p.loss.Kept++
@@ -104,7 +105,7 @@ func (p *powerFailure) content(f *file) bool {
 // judge returns which changes of a file, or parts of them, are undone, and which are durable.
 func (p *powerFailure) judge(f *file) (gone, durable []*change) {
 	survive := 0 // of the changes that are not lost
-	if p.mode == PowerPrefix {
+	if p.mode == faultspec.PowerPrefix {
 		survive = p.random.IntN(len(f.changes) - f.lost + 1)
 	}
 	pages := map[int64]bool{}
@@ -117,12 +118,12 @@ func (p *powerFailure) judge(f *file) (gone, durable []*change) {
 		}
 		met++
 		switch {
-		case p.mode == PowerPages && !c.resize && !resized:
+		case p.mode == faultspec.PowerPages && !c.resize && !resized:
 			lost, kept := p.split(c, pages)
 			gone, durable = append(gone, lost...), append(durable, kept...)
 		case met <= survive:
 			durable = append(durable, c)
-		case met == survive+1 && p.mode == PowerPrefix && !c.resize:
+		case met == survive+1 && p.mode == faultspec.PowerPrefix && !c.resize:
 			at := p.tear(c)
 			rest := c.part(at, c.off+c.n)
 			if at > c.off {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestTheDiskFailsForOneProgramOnly(t *testing.T) {
@@ -27,8 +29,8 @@ setsid sh -c 'echo by a child in a session of its own >> "$1"; echo $?' sh "$1"`
 	pid := program.Process.Pid
 	set(t, d, Setting{Program: pid, Trip: &Trip{Bytes: 1}})
 	write(t, p, "y", true) // it would wait
-	fail := Rule{ID: "r", On: OnWrite, Effect: EffectError}
-	set(t, d, Setting{Program: pid, Rules: []Rule{fail}})
+	fail := faultspec.Rule{ID: "r", On: faultspec.OnWrite, Effect: faultspec.EffectError}
+	set(t, d, Setting{Program: pid, Rules: []faultspec.Rule{fail}})
 	write(t, p, "z", true)
 	if s, err := d.Stats(t.Context()); err != nil || s.Tripped || s.Rules["r"] != (RuleStats{}) {
 		t.Errorf("what another program wrote counts: %+v, %v", s, err)
@@ -42,7 +44,7 @@ setsid sh -c 'echo by a child in a session of its own >> "$1"; echo $?' sh "$1"`
 	}
 	content(t, p, "xyz")
 
-	set(t, d, Setting{Program: os.Getpid(), Rules: []Rule{fail}})
+	set(t, d, Setting{Program: os.Getpid(), Rules: []faultspec.Rule{fail}})
 	if err := os.WriteFile(p, []byte("by any thread"), 0o600); err == nil {
 		t.Error("a write of the program itself did not fail")
 	}
@@ -58,7 +60,7 @@ func TestRulesThatStayGoOnDrawing(t *testing.T) {
 	defer func() { _ = f.Close() }()
 	const writes = 200
 	for range writes {
-		set(t, d, Setting{Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectError, Probability: 0.2}}})
+		set(t, d, Setting{Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnWrite, Effect: faultspec.EffectError, Probability: 0.2}}})
 		_, _ = f.WriteAt([]byte("x"), 0) // some fail
 	}
 	if m := met(t, d, "r"); m.Fired < writes/10 || m.Fired > 3*writes/10 {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
@@ -53,21 +54,21 @@ func decodeRequest(line []byte) (request, error) {
 	decoder := json.NewDecoder(bytes.NewReader(line))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&q); err != nil {
-		return q, fmt.Errorf("%w: request: %w", ErrInvalid, err)
+		return q, fmt.Errorf("%w: request: %w", faultspec.ErrInvalidRule, err)
 	}
 	switch q.Do {
 	case doSet:
 		if q.Setting == nil {
-			return q, fmt.Errorf("%w: set without a setting", ErrInvalid)
+			return q, fmt.Errorf("%w: set without a setting", faultspec.ErrInvalidRule)
 		}
 		return q, q.Setting.Validate()
 	case doFail:
-		if q.Mode != PowerAll && q.Mode != PowerPrefix && q.Mode != PowerPages {
-			return q, fmt.Errorf("%w: power failure %q: it is all, prefix or pages", ErrInvalid, q.Mode)
+		if q.Mode != faultspec.PowerAll && q.Mode != faultspec.PowerPrefix && q.Mode != faultspec.PowerPages {
+			return q, fmt.Errorf("%w: power failure %q: it is all, prefix or pages", faultspec.ErrInvalidRule, q.Mode)
 		}
 	case doStats, doKeys, doClose:
 	default:
-		return q, fmt.Errorf("%w: request %q", ErrInvalid, q.Do)
+		return q, fmt.Errorf("%w: request %q", faultspec.ErrInvalidRule, q.Do)
 	}
 	return q, nil
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 func TestOnlyASuccessfulFsyncIsRecorded(t *testing.T) {
@@ -16,7 +18,7 @@ func TestOnlyASuccessfulFsyncIsRecorded(t *testing.T) {
 	write(t, filepath.Join(dir, "synced"), "x", true)
 	after := time.Now().UnixNano()
 	write(t, filepath.Join(dir, "unsynced"), "x", false)
-	set(t, d, Setting{Rules: []Rule{{ID: "fails", On: OnFsync, Effect: EffectError}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "fails", On: faultspec.OnFsync, Effect: faultspec.EffectError}}})
 	file, err := os.Open(filepath.Join(dir, "unsynced"))
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/faults/diskrules"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 )
 
@@ -78,7 +79,7 @@ func (r *rules) concerns(ctx context.Context, o diskrules.Operation) bool {
 	case program == 0 || !known:
 		return true
 	case caller.Pid == 0:
-		return o.On == OnWrite
+		return o.On == faultspec.OnWrite
 	default:
 		return limits.Belongs(int(caller.Pid), program)
 	}
@@ -112,19 +113,19 @@ func (r *rules) meet(ctx context.Context, o diskrules.Operation) diskrules.Verdi
 // trips reports whether the disk stops an operation.
 func (r *rules) trips(o diskrules.Operation) bool {
 	r.mu.Lock()
-	if r.trip == nil || o.On == OnRead {
+	if r.trip == nil || o.On == faultspec.OnRead {
 		r.mu.Unlock()
 		return false
 	}
 	before := r.tripped
 	if !before {
-		if o.On == OnFsync {
+		if o.On == faultspec.OnFsync {
 			r.fsyncs++
 		}
-		if o.On == OnWrite {
+		if o.On == faultspec.OnWrite {
 			r.writes++
 		}
-		if o.On == OnWrite && o.Data {
+		if o.On == faultspec.OnWrite && o.Data {
 			r.bytes += o.Size
 		}
 		reachedFsyncs := r.trip.Fsyncs > 0 && r.fsyncs >= r.trip.Fsyncs

@@ -37,7 +37,7 @@ func TestASignalDoesNotEndAStall(t *testing.T) {
 	}
 	defer func() { _ = f.Close() }()
 	fd := int(f.Fd())
-	set(t, d, Setting{Rules: []Rule{{ID: "stall", On: OnWrite, Effect: EffectStall}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "stall", On: faultspec.OnWrite, Effect: faultspec.EffectStall}}})
 	thread, done := make(chan int, 1), make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
@@ -57,7 +57,7 @@ func TestASignalDoesNotEndAStall(t *testing.T) {
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
-	set(t, d, Setting{Rules: []Rule{{ID: "stall", On: OnWrite, Effect: EffectStall}, {ID: "more", On: OnRead, Effect: EffectError}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "stall", On: faultspec.OnWrite, Effect: faultspec.EffectStall}, {ID: "more", On: faultspec.OnRead, Effect: faultspec.EffectError}}})
 	if m := met(t, d, "stall"); m.Matched != 1 || m.Fired != 1 {
 		t.Errorf("a stall that stays has met the write again: %+v", m)
 	}
@@ -69,8 +69,8 @@ func TestASignalDoesNotEndAStall(t *testing.T) {
 
 func TestAKillEndsWhatWaits(t *testing.T) {
 	for name, s := range map[string]Setting{
-		"stall": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectStall}}},
-		"delay": {Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectDelay, Delay: faultspec.MaxDiskDelay}}},
+		"stall": {Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnWrite, Effect: faultspec.EffectStall}}},
+		"delay": {Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnWrite, Effect: faultspec.EffectDelay, Delay: faultspec.MaxDiskDelay}}},
 		"trip":  {Trip: &Trip{Bytes: 2}},
 		"write": {Trip: &Trip{Writes: 1}},
 	} {
@@ -102,7 +102,7 @@ func TestAKillEndsWhatWaits(t *testing.T) {
 			case <-time.After(10 * time.Second):
 				t.Fatal("it was killed, and waits on")
 			}
-			if _, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil {
+			if _, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil {
 				t.Fatal(err)
 			}
 			set(t, d, Setting{})
@@ -117,7 +117,7 @@ func TestAnEqualTripKeepsItsState(t *testing.T) {
 	write(t, p, "", true)
 	set(t, d, Setting{Trip: &Trip{Bytes: 4}})
 	write(t, p, "abc", false)
-	set(t, d, Setting{Trip: &Trip{Bytes: 4}, Rules: []Rule{{ID: "r", On: OnRead, Effect: EffectError}}})
+	set(t, d, Setting{Trip: &Trip{Bytes: 4}, Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnRead, Effect: faultspec.EffectError}}})
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -157,16 +157,16 @@ func TestARuleHasFiredOnlyWhereItHadSomethingToSpoil(t *testing.T) {
 		fired            int64
 		want             error
 	}{
-		{"torn inside a sector", OnWrite, EffectTorn, writes(10, 100), 0, nil},
-		{"torn whole sector", OnWrite, EffectTorn, writes(512, 512), 0, nil},
-		{"torn over the end of a sector", OnWrite, EffectTorn, writes(500, 100), 1, syscall.EIO},
-		{"torn truncation", OnWrite, EffectTorn, func() error { return f.Truncate(1500) }, 0, nil},
-		{"torn allocation", OnWrite, EffectTorn, func() error { return unix.Fallocate(int(f.Fd()), 0, 0, 4000) }, 0, nil},
-		{"short byte", OnWrite, EffectShort, writes(0, 1), 0, nil},
-		{"short truncation", OnWrite, EffectShort, func() error { return f.Truncate(1000) }, 0, nil},
-		{"flip at the end", OnRead, EffectFlip, func() error { _, err := unix.Pread(int(f.Fd()), make([]byte, 9), 50000); return err }, 0, nil},
+		{"torn inside a sector", faultspec.OnWrite, faultspec.EffectTorn, writes(10, 100), 0, nil},
+		{"torn whole sector", faultspec.OnWrite, faultspec.EffectTorn, writes(512, 512), 0, nil},
+		{"torn over the end of a sector", faultspec.OnWrite, faultspec.EffectTorn, writes(500, 100), 1, syscall.EIO},
+		{"torn truncation", faultspec.OnWrite, faultspec.EffectTorn, func() error { return f.Truncate(1500) }, 0, nil},
+		{"torn allocation", faultspec.OnWrite, faultspec.EffectTorn, func() error { return unix.Fallocate(int(f.Fd()), 0, 0, 4000) }, 0, nil},
+		{"short byte", faultspec.OnWrite, faultspec.EffectShort, writes(0, 1), 0, nil},
+		{"short truncation", faultspec.OnWrite, faultspec.EffectShort, func() error { return f.Truncate(1000) }, 0, nil},
+		{"flip at the end", faultspec.OnRead, faultspec.EffectFlip, func() error { _, err := unix.Pread(int(f.Fd()), make([]byte, 9), 50000); return err }, 0, nil},
 	} {
-		set(t, d, Setting{Rules: []Rule{{ID: c.name, On: c.on, Effect: c.effect}}})
+		set(t, d, Setting{Rules: []faultspec.Rule{{ID: c.name, On: c.on, Effect: c.effect}}})
 		if err := c.do(); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.want)
 		}
@@ -183,7 +183,7 @@ func TestAShortWriteSaysHowMuchItTook(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = f.Close() }()
-	set(t, d, Setting{Seed: 3, Rules: []Rule{{ID: "r", On: OnWrite, Effect: EffectShort, Count: 1}}})
+	set(t, d, Setting{Seed: 3, Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnWrite, Effect: faultspec.EffectShort, Count: 1}}})
 	n, err := unix.Pwrite(int(f.Fd()), make([]byte, 1000), 0)
 	info, statErr := f.Stat()
 	if err = errors.Join(err, statErr); err != nil || n < 1 || n >= 1000 || info.Size() != int64(n) {
@@ -198,11 +198,11 @@ func TestProbabilityAfterAndCount(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = f.Close() }()
-	failures := func(r Rule) (n int, first int) {
+	failures := func(r faultspec.Rule) (n int, first int) {
 		first = -1
-		r.ID, r.On, r.Effect = "r", OnWrite, EffectError
+		r.ID, r.On, r.Effect = "r", faultspec.OnWrite, faultspec.EffectError
 		set(t, d, Setting{})
-		set(t, d, Setting{Seed: 5, Rules: []Rule{r}})
+		set(t, d, Setting{Seed: 5, Rules: []faultspec.Rule{r}})
 		for i := range 200 {
 			if _, err := f.WriteAt([]byte("x"), 0); err != nil {
 				if n++; first < 0 {
@@ -212,13 +212,13 @@ func TestProbabilityAfterAndCount(t *testing.T) {
 		}
 		return n, first
 	}
-	if n, first := failures(Rule{After: 7, Count: 3}); n != 3 || first != 7 {
+	if n, first := failures(faultspec.Rule{After: 7, Count: 3}); n != 3 || first != 7 {
 		t.Errorf("after 7, 3 times: %d, the first is %d", n, first)
 	}
-	if n, _ := failures(Rule{Probability: 0.5}); n < 60 || n > 140 {
+	if n, _ := failures(faultspec.Rule{Probability: 0.5}); n < 60 || n > 140 {
 		t.Errorf("one in two: %d of 200", n)
 	}
-	if n, _ := failures(Rule{}); n != 200 {
+	if n, _ := failures(faultspec.Rule{}); n != 200 {
 		t.Errorf("always: %d of 200", n)
 	}
 }
@@ -226,7 +226,7 @@ func TestProbabilityAfterAndCount(t *testing.T) {
 func TestADelayTakesItsTime(t *testing.T) {
 	d, dir := covered(t)
 	p := filepath.Join(dir, "wal")
-	set(t, d, Setting{Rules: []Rule{{ID: "r", On: OnFsync, Effect: EffectDelay, Delay: 200 * time.Millisecond, Count: 1}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnFsync, Effect: faultspec.EffectDelay, Delay: 200 * time.Millisecond, Count: 1}}})
 	begin := time.Now()
 	write(t, p, "x", true)
 	if took := time.Since(begin); took < 200*time.Millisecond || met(t, d, "r").Fired != 1 {
@@ -236,7 +236,7 @@ func TestADelayTakesItsTime(t *testing.T) {
 
 func TestRulesOnFsyncReachSynchronousWrites(t *testing.T) {
 	d, dir := covered(t)
-	set(t, d, Setting{Rules: []Rule{{ID: "r", On: OnFsync, Effect: EffectError}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnFsync, Effect: faultspec.EffectError}}})
 	for _, flag := range []int{0, unix.O_DSYNC, unix.O_SYNC} {
 		f, err := os.OpenFile(filepath.Join(dir, "f"), os.O_CREATE|os.O_WRONLY|flag, 0o644)
 		if err != nil {
@@ -254,7 +254,7 @@ func TestRulesOnFsyncReachSynchronousWrites(t *testing.T) {
 
 func TestASynchronousWriteIsOneFsync(t *testing.T) {
 	d, dir := covered(t)
-	set(t, d, Setting{Rules: []Rule{{ID: "r", On: OnFsync, Effect: EffectDelay, Delay: time.Millisecond}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnFsync, Effect: faultspec.EffectDelay, Delay: time.Millisecond}}})
 	f, err := os.OpenFile(filepath.Join(dir, "f"), os.O_CREATE|os.O_WRONLY|unix.O_DSYNC, 0o644)
 	if err != nil {
 		t.Fatal(err)
@@ -286,7 +286,7 @@ func TestASynchronousWriteInPiecesIsOneFsyncAndDurable(t *testing.T) {
 	for _, c := range []struct{ flag, size int }{{unix.O_DSYNC, 5000}, {unix.O_SYNC, 2 << 20}, {unix.O_DSYNC | unix.O_DIRECT, 2 << 20}} {
 		d, dir := covered(t)
 		write(t, filepath.Join(dir, "f"), "", true)
-		set(t, d, Setting{Rules: []Rule{{ID: "r", On: OnFsync, Effect: EffectDelay, Delay: time.Millisecond}}})
+		set(t, d, Setting{Rules: []faultspec.Rule{{ID: "r", On: faultspec.OnFsync, Effect: faultspec.EffectDelay, Delay: time.Millisecond}}})
 		f, err := os.OpenFile(filepath.Join(dir, "f"), os.O_WRONLY|c.flag, 0)
 		for i := 0; i < 3 && err == nil; i++ {
 			_, err = f.Write(make([]byte, c.size))
@@ -297,7 +297,7 @@ func TestASynchronousWriteInPiecesIsOneFsyncAndDurable(t *testing.T) {
 		if got := met(t, d, "r").Fired; got != 3 {
 			t.Errorf("%+v: %d fsyncs in 3 writes", c, got)
 		}
-		if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Bytes != 0 {
+		if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss.Bytes != 0 {
 			t.Errorf("%+v: lost %+v, %v", c, loss, err)
 		}
 	}
@@ -319,7 +319,7 @@ func TestAKillIsSeenInTheStatusOfAThread(t *testing.T) {
 
 func TestRulesGoByTheNameThatAFileHas(t *testing.T) {
 	d, dir := covered(t)
-	set(t, d, Setting{Rules: []Rule{{ID: "w", On: OnWrite, Files: "*.wal", Effect: EffectError}}})
+	set(t, d, Setting{Rules: []faultspec.Rule{{ID: "w", On: faultspec.OnWrite, Files: "*.wal", Effect: faultspec.EffectError}}})
 	f, err := os.Create(filepath.Join(dir, "new.wal"))
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/wal"
 )
@@ -51,7 +52,7 @@ func TestOverAMountItEndsAndLeavesThatThere(t *testing.T) {
 	if err := os.Remove(filepath.Join(point, "below")); err != nil {
 		t.Fatal(err)
 	}
-	if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Names != 1 || loss.Kept != 0 {
+	if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss.Names != 1 || loss.Kept != 0 {
 		t.Errorf("%+v, %v: want the name back", loss, err)
 	}
 	_ = d.in.Close()
@@ -191,7 +192,7 @@ func TestALogThatSyncsSurvivesAndOneThatDoesNotIsCaught(t *testing.T) {
 		_ = log.Close() // its machine is gone
 		return acknowledged, found, err
 	}
-	for _, mode := range []string{PowerAll, PowerPrefix, PowerPages} {
+	for _, mode := range []string{faultspec.PowerAll, faultspec.PowerPrefix, faultspec.PowerPages} {
 		caught := false
 		for seed := range uint64(3) {
 			if acknowledged, found, err := survivors(t, files.OS{}, mode, seed); err != nil || found < acknowledged {
@@ -222,7 +223,7 @@ func TestAProgramOfAnotherUser(t *testing.T) {
 	if out, err := program.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Names != 1 || loss.Kept != 0 {
+	if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss.Names != 1 || loss.Kept != 0 {
 		t.Errorf("%+v, %v", loss, err)
 	}
 	for name, mode := range map[string]uint32{"a": 0o640, "sub": 0o750} {
@@ -277,7 +278,7 @@ func TestWhatElsePOSIXPromises(t *testing.T) {
 	if _, err := f.WriteAt([]byte("unlinked"), 0); err != nil {
 		t.Errorf("write to what was removed: %v", err)
 	}
-	if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Names != 1 || loss.Bytes != 8 || loss.Kept != 0 {
+	if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss.Names != 1 || loss.Bytes != 8 || loss.Kept != 0 {
 		t.Errorf("%+v, %v", loss, err)
 	}
 	a := func(n int) string { return strings.Repeat("a", n) }
@@ -290,7 +291,7 @@ func TestALargeWriteIsRecordedWhole(t *testing.T) {
 	p := filepath.Join(dir, "f")
 	write(t, p, "", true)
 	write(t, p, strings.Repeat("x", 3<<20), false)
-	if loss, err := d.PowerFail(t.Context(), PowerAll, 1); err != nil || loss.Bytes != 3<<20 {
+	if loss, err := d.PowerFail(t.Context(), faultspec.PowerAll, 1); err != nil || loss.Bytes != 3<<20 {
 		t.Errorf("%+v, %v", loss, err)
 	}
 	content(t, p, "")

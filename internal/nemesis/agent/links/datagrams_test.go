@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // udpNode is a node with a socket, and the proxy of the link that leads to it.
@@ -117,7 +117,7 @@ func TestAnAnswerReturnsToAnyOtherSocketThroughItsOwnGate(t *testing.T) {
 
 func TestADatagramOfTheSystemIsDelayed(t *testing.T) {
 	n1, n2 := newUDPNodes(t)
-	n2.proxy.ShapeStreams(func(string, string) (packets.Shape, bool) { return packets.Shape{Delay: window}, true })
+	n2.proxy.ShapeStreams(func(string, string) (faultspec.Shape, bool) { return faultspec.Shape{Delay: window}, true })
 	began := time.Now()
 	sendTo(t, n1.socket, n2.link.Listen, "late")
 	expectDatagram(t, n2.socket, "late")

@@ -34,7 +34,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 const (
@@ -58,7 +58,7 @@ type Proxy struct {
 
 	mu    sync.Mutex // guards conns, and makes Blocks follow one another
 	conns map[*conn]struct{}
-	past  []packets.Count // by direction, of shapes that are over
+	past  []faultspec.Count // by direction, of shapes that are over
 }
 
 // direction is one direction between two nodes, over whichever link bytes take it.
@@ -84,7 +84,7 @@ func Listen(served []clusters.Link, seed uint64, datagram func(from string, payl
 		}
 		p.links = append(p.links, l)
 	}
-	p.lanes, p.past = make([]atomic.Pointer[lane], len(p.directions)), make([]packets.Count, len(p.directions))
+	p.lanes, p.past = make([]atomic.Pointer[lane], len(p.directions)), make([]faultspec.Count, len(p.directions))
 	p.gates.Store(p.newGates())
 	for _, l := range p.links {
 		listener := l.tcp

@@ -23,21 +23,21 @@ const (
 
 // lane is the shape of one direction, and what it did. A nil lane shapes nothing.
 type lane struct {
-	shape packets.Shape
+	shape faultspec.Shape
 	began time.Time
 	over  chan struct{} // closed when another lane, or none, replaces it
 
 	mu      sync.Mutex // guards what is below
-	count   packets.Count
+	count   faultspec.Count
 	random  *rand.Rand
-	jitter  packets.Jitter
+	jitter  faultspec.Jitter
 	garbler faultspec.Garbler
 	free    time.Time // when the limited rate has carried all so far
 }
 
 // ShapeStreams replaces the shapes of all directions. Where a shape ends or changes, everything in transit arrives at
 // once. A shape that stays the same continues. Shapes cannot duplicate or reorder, since a stream has one order.
-func (p *Proxy) ShapeStreams(shape func(from, to string) (packets.Shape, bool)) {
+func (p *Proxy) ShapeStreams(shape func(from, to string) (faultspec.Shape, bool)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for d, i := range p.directions {
@@ -67,7 +67,7 @@ func (p *Proxy) ShapeStreams(shape func(from, to string) (packets.Shape, bool)) 
 // counts as a packet.
 type Shaped struct {
 	From, To string
-	Count    packets.Count
+	Count    faultspec.Count
 }
 
 // Counts returns what was done to each direction that was ever shaped, in no particular order.
@@ -80,18 +80,18 @@ func (p *Proxy) Counts() []Shaped {
 		if l := p.lanes[i].Load(); l != nil {
 			count = l.counted()
 		}
-		if count != (packets.Count{}) {
+		if count != (faultspec.Count{}) {
 			shaped = append(shaped, Shaped{d.from, d.to, count})
 		}
 	}
 	return shaped
 }
 
-func newLane(shape packets.Shape, began time.Time, random *rand.Rand) *lane {
+func newLane(shape faultspec.Shape, began time.Time, random *rand.Rand) *lane {
 	return &lane{shape: shape, began: began, over: make(chan struct{}), random: random}
 }
 
-func (l *lane) counted() packets.Count {
+func (l *lane) counted() faultspec.Count {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.count

@@ -12,26 +12,26 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
-func (f *fixture) shape(d direction, shape packets.Shape) {
-	f.proxy.ShapeStreams(func(from, to string) (packets.Shape, bool) {
+func (f *fixture) shape(d direction, shape faultspec.Shape) {
+	f.proxy.ShapeStreams(func(from, to string) (faultspec.Shape, bool) {
 		return shape, direction{from, to} == d
 	})
 }
 
 func (f *fixture) heal() {
-	f.proxy.ShapeStreams(func(string, string) (packets.Shape, bool) { return packets.Shape{}, false })
+	f.proxy.ShapeStreams(func(string, string) (faultspec.Shape, bool) { return faultspec.Shape{}, false })
 }
 
-func (f *fixture) count(d direction) packets.Count {
+func (f *fixture) count(d direction) faultspec.Count {
 	for _, shaped := range f.proxy.Counts() {
 		if (direction{shaped.From, shaped.To}) == d {
 			return shaped.Count
 		}
 	}
-	return packets.Count{}
+	return faultspec.Count{}
 }
 
 // sends writes, and returns how long it took to arrive.
@@ -50,14 +50,14 @@ func sends(t testing.TB, from, to net.Conn, data []byte) time.Duration {
 func TestADirectionIsLateAndTheOtherIsNot(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Delay: 200 * time.Millisecond})
+	f.shape(out, faultspec.Shape{Delay: 200 * time.Millisecond})
 	if took := sends(t, client, target, []byte("late")); took < 200*time.Millisecond {
 		t.Errorf("a delay of 200ms took %s", took)
 	}
-	if got := f.count(out); got != (packets.Count{Seen: 1, Delayed: 1}) || f.count(back) != (packets.Count{}) {
+	if got := f.count(out); got != (faultspec.Count{Seen: 1, Delayed: 1}) || f.count(back) != (faultspec.Count{}) {
 		t.Errorf("counted %+v, and back %+v", got, f.count(back))
 	}
-	f.shape(out, packets.Shape{Delay: time.Minute})
+	f.shape(out, faultspec.Shape{Delay: time.Minute})
 	sends(t, target, client, []byte("not late")) // it waits for less than a minute
 	f.heal()
 	sends(t, client, target, []byte("healed"))
@@ -71,7 +71,7 @@ func TestADelayHoldsUpNothingElse(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
 	const writes, delay = 200, 500 * time.Millisecond
-	f.shape(out, packets.Shape{Delay: delay})
+	f.shape(out, faultspec.Shape{Delay: delay})
 	began := time.Now()
 	for i := range uint64(writes) {
 		if _, err := client.Write([]byte{1}); err != nil {
@@ -94,14 +94,14 @@ func TestADelayHoldsUpNothingElse(t *testing.T) {
 func TestHealingLetsGoWhatIsOnItsWay(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Delay: time.Minute})
+	f.shape(out, faultspec.Shape{Delay: time.Minute})
 	time.AfterFunc(window, f.heal)
 	sends(t, client, target, []byte("held for a minute, it was said"))
 }
 
 func TestWhatIsLostOfAStreamArrivesLater(t *testing.T) {
 	testenv.Slow(t)
-	for name, shape := range map[string]packets.Shape{"lost": {Loss: 0.9}, "corrupt": {Corrupt: 0.9}} {
+	for name, shape := range map[string]faultspec.Shape{"lost": {Loss: 0.9}, "corrupt": {Corrupt: 0.9}} {
 		f := newFixture(t)
 		client, target := f.pair(t)
 		f.shape(out, shape)
@@ -119,7 +119,7 @@ func TestARateIsKept(t *testing.T) {
 	testenv.Slow(t)
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Rate: 100_000})
+	f.shape(out, faultspec.Shape{Rate: 100_000})
 	if took := sends(t, client, target, make([]byte, 100_000)); took < 600*time.Millisecond { // the last chunk is not waited for
 		t.Errorf("100000 bytes at 100000 a second within %s", took)
 	}
@@ -130,7 +130,7 @@ func TestADelayWithJitterHasTheSameMeanOnABusyStream(t *testing.T) {
 	const delay, jitter = 100 * time.Millisecond, 50 * time.Millisecond
 	for _, perSecond := range []int{10, 1000, 20_000} {
 		began := time.Now()
-		l := newLane(packets.Shape{Delay: delay, Jitter: jitter}, began, rand.New(rand.NewPCG(1, 2)))
+		l := newLane(faultspec.Shape{Delay: delay, Jitter: jitter}, began, rand.New(rand.NewPCG(1, 2)))
 		chunks := max(10_000, 30*perSecond)
 		var sum time.Duration
 		now, last := began, began
@@ -156,9 +156,9 @@ func TestAShapedStreamStaysWhole(t *testing.T) {
 		client, target := f.pair(t)
 		data := bytes.Repeat([]byte("a stream has one order; "), rapid.IntRange(1, 20_000).Draw(rt, "lines"))
 		changes := rapid.IntRange(0, 5).Draw(rt, "changes")
-		shapes := make([]packets.Shape, changes)
+		shapes := make([]faultspec.Shape, changes)
 		for i := range shapes {
-			shapes[i] = packets.Shape{
+			shapes[i] = faultspec.Shape{
 				Delay:  time.Duration(rapid.IntRange(0, 20).Draw(rt, "delay")) * time.Millisecond,
 				Loss:   rapid.SampledFrom([]float64{0, 0, 0.01}).Draw(rt, "loss"),
 				Rate:   rapid.SampledFrom([]int64{0, 0, 10 << 20}).Draw(rt, "rate"),
@@ -194,7 +194,7 @@ func TestAShapedStreamStaysWhole(t *testing.T) {
 func TestAResetComesAfterWhatWasSentBeforeIt(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Delay: 300 * time.Millisecond})
+	f.shape(out, faultspec.Shape{Delay: 300 * time.Millisecond})
 	write(t, client, "last words")
 	eventually(t, "they are in transit", func() bool { return f.count(out).Seen > 0 })
 	reset(client)
@@ -205,7 +205,7 @@ func TestAResetComesAfterWhatWasSentBeforeIt(t *testing.T) {
 func TestASenderWaitsWhileTheLinkIsFull(t *testing.T) {
 	f := newFixture(t)
 	client, _ := f.pair(t)
-	f.shape(out, packets.Shape{Delay: time.Minute})
+	f.shape(out, faultspec.Shape{Delay: time.Minute})
 	sent := make(chan int, 1)
 	go func() { // ends with the connection
 		n, _ := client.Write(make([]byte, 64<<20))
@@ -232,7 +232,7 @@ func TestDatagramsAreLateOrLost(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f.shape(out, packets.Shape{Delay: 100 * time.Millisecond})
+	f.shape(out, faultspec.Shape{Delay: 100 * time.Millisecond})
 	began := time.Now()
 	send("late")
 	select {
@@ -243,7 +243,7 @@ func TestDatagramsAreLateOrLost(t *testing.T) {
 	case <-time.After(patience):
 		t.Error("it never arrived")
 	}
-	f.shape(out, packets.Shape{Loss: 1})
+	f.shape(out, faultspec.Shape{Loss: 1})
 	send("lost")
 	eventually(t, "the datagram is counted", func() bool { return f.count(out).Lost > 0 })
 	select {
@@ -259,7 +259,7 @@ func TestDatagramsAreLateOrLost(t *testing.T) {
 // What a stream has in its queue must not keep a probe from arriving: a link with that rate is slow, not cut.
 func TestAFullSlowLinkCarriesADatagramSoon(t *testing.T) {
 	now := time.Now()
-	l := newLane(packets.Shape{Rate: 64 << 10}, now, rand.New(rand.NewPCG(1, 2)))
+	l := newLane(faultspec.Shape{Rate: 64 << 10}, now, rand.New(rand.NewPCG(1, 2)))
 	for full := time.Duration(0); full == 0; {
 		_, full = l.admit(now, l.maxPart())
 	}
@@ -271,7 +271,7 @@ func TestAFullSlowLinkCarriesADatagramSoon(t *testing.T) {
 func TestAResetCutsTheDataInTheMiddle(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Reset: 1})
+	f.shape(out, faultspec.Shape{Reset: 1})
 	write(t, client, "keptlost")
 	expect(t, target, "kept")
 	expectEnd(t, target, syscall.ECONNRESET)
@@ -288,7 +288,7 @@ func TestAResetCutsTheDataInTheMiddle(t *testing.T) {
 func TestAGarbledBitReachesTheReader(t *testing.T) {
 	f := newFixture(t)
 	client, target := f.pair(t)
-	f.shape(out, packets.Shape{Garble: 1})
+	f.shape(out, faultspec.Shape{Garble: 1})
 	write(t, client, "\x00")
 	got := make([]byte, 1)
 	if _, err := target.Read(got); err != nil || got[0] == 0 || got[0]&(got[0]-1) != 0 {

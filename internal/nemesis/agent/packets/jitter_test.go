@@ -5,10 +5,12 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // lateness returns how late packets arrive, and whether they kept their order.
-func lateness(s Shape, perSecond float64, regular bool) (late []time.Duration, ordered bool) {
+func lateness(s faultspec.Shape, perSecond float64, regular bool) (late []time.Duration, ordered bool) {
 	l, random := newLane(s), rand.New(rand.NewPCG(3, 4))
 	var now, last time.Duration
 	ordered = true
@@ -27,7 +29,7 @@ func lateness(s Shape, perSecond float64, regular bool) (late []time.Duration, o
 }
 
 func TestADelayWithJitterHasTheSameMeanAndSpreadAtEachRate(t *testing.T) {
-	s := Shape{Delay: 100 * time.Millisecond, Jitter: 50 * time.Millisecond}
+	s := faultspec.Shape{Delay: 100 * time.Millisecond, Jitter: 50 * time.Millisecond}
 	const tolerance = 5 * time.Millisecond
 	for _, perSecond := range []float64{10, 100, 1000, 20_000} {
 		for _, regular := range []bool{false, true} {

@@ -23,19 +23,6 @@ import (
 // can be lost, waits at its sender.
 const MaxBacklog = 500 * time.Millisecond
 
-// Bounds of a shape.
-const (
-	MaxDelay = faultspec.MaxDelay
-	MinRate  = faultspec.MinRate // bytes per second
-	MaxRate  = faultspec.MaxRate
-)
-
-type (
-	Shape  = faultspec.Shape  // what happens to the packets of one source
-	Count  = faultspec.Count  // what was done to them
-	Jitter = faultspec.Jitter // the difference between the delay of a link and its mean
-)
-
 // fate is the decision about a packet.
 type fate struct {
 	lost      bool
@@ -46,10 +33,10 @@ type fate struct {
 
 // lane is the state of one source.
 type lane struct {
-	shape  Shape
-	count  Count
+	shape  faultspec.Shape
+	count  faultspec.Count
 	random *rand.Rand
-	jitter Jitter
+	jitter faultspec.Jitter
 	last   time.Duration // when the packet that leaves last leaves
 	free   time.Duration // when the limited rate has carried all packets so far
 }

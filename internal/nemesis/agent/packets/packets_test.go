@@ -9,14 +9,16 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 const size = 1000
 
-func newLane(s Shape) *lane { return &lane{shape: s, random: rand.New(rand.NewPCG(1, 2))} }
+func newLane(s faultspec.Shape) *lane { return &lane{shape: s, random: rand.New(rand.NewPCG(1, 2))} }
 
 func TestAShapeSaysWhatIsImpossibleAboutIt(t *testing.T) {
-	for want, s := range map[string]Shape{
+	for want, s := range map[string]faultspec.Shape{
 		"delay":     {Delay: -1},
 		"jitter":    {Delay: time.Millisecond, Jitter: time.Second},
 		"loss":      {Loss: 1.1},
@@ -29,14 +31,14 @@ func TestAShapeSaysWhatIsImpossibleAboutIt(t *testing.T) {
 			t.Errorf("%+v: %v, want an error about %s", s, err, want)
 		}
 	}
-	good := Shape{Delay: time.Second, Jitter: time.Second, Loss: 1, Duplicate: 1, Reorder: 1, Corrupt: 1, Rate: MinRate}
+	good := faultspec.Shape{Delay: time.Second, Jitter: time.Second, Loss: 1, Duplicate: 1, Reorder: 1, Corrupt: 1, Rate: faultspec.MinRate}
 	if err := good.Validate(); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestFractionsHitAsOftenAsTheySay(t *testing.T) {
-	l := newLane(Shape{Delay: time.Second, Loss: 0.1, Duplicate: 0.2, Reorder: 0.3, Corrupt: 0.4})
+	l := newLane(faultspec.Shape{Delay: time.Second, Loss: 0.1, Duplicate: 0.2, Reorder: 0.3, Corrupt: 0.4})
 	const n = 10000
 	for range n {
 		l.decide(0, size)
@@ -54,19 +56,19 @@ func TestFractionsHitAsOftenAsTheySay(t *testing.T) {
 }
 
 func TestAnEmptyShapeDoesNothing(t *testing.T) {
-	l := newLane(Shape{})
+	l := newLane(faultspec.Shape{})
 	for range 1000 {
 		if f := l.decide(0, size); f != (fate{}) {
 			t.Fatalf("%+v", f)
 		}
 	}
-	if l.count != (Count{Seen: 1000}) {
+	if l.count != (faultspec.Count{Seen: 1000}) {
 		t.Errorf("%+v", l.count)
 	}
 }
 
 func TestJitterStaysWithinItsBoundsAndKeepsTheOrder(t *testing.T) {
-	l := newLane(Shape{Delay: 50 * time.Millisecond, Jitter: 20 * time.Millisecond})
+	l := newLane(faultspec.Shape{Delay: 50 * time.Millisecond, Jitter: 20 * time.Millisecond})
 	var last, least, most time.Duration
 	least = time.Hour
 	for i := range 1000 {
@@ -85,7 +87,7 @@ func TestJitterStaysWithinItsBoundsAndKeepsTheOrder(t *testing.T) {
 }
 
 func TestARateSpacesPacketsAndItsQueueHasAnEnd(t *testing.T) {
-	l := newLane(Shape{Rate: 100 * size}) // a packet each 10 ms
+	l := newLane(faultspec.Shape{Rate: 100 * size}) // a packet each 10 ms
 	for i := range 51 {
 		if f := l.decide(0, size); f.lost || f.wait != time.Duration(i)*10*time.Millisecond {
 			t.Fatalf("packet %d: %+v", i, f)

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 const (
@@ -44,8 +45,8 @@ type Shaper struct {
 
 	mu      sync.Mutex // guards what is below
 	lanes   map[netip.Addr]*lane
-	past    map[netip.Addr]Count      // of sources that are not shaped any more
-	aliases map[netip.Addr]netip.Addr // to the source that they belong to
+	past    map[netip.Addr]faultspec.Count // of sources that are not shaped any more
+	aliases map[netip.Addr]netip.Addr      // to the source that they belong to
 	held    holds
 	room    int // bytes that may still be held; below 0 the next packets are released early
 	order   uint64
@@ -58,7 +59,7 @@ func Open(name string, protected netip.Addr, seed uint64) (*Shaper, error) {
 	s := &Shaper{
 		protected: protected.Unmap(), seed: seed, began: time.Now(), raw4: -1, raw6: -1, room: maxHeld,
 		wake: make(chan struct{}, 1), done: make(chan struct{}),
-		lanes: make(map[netip.Addr]*lane), past: make(map[netip.Addr]Count),
+		lanes: make(map[netip.Addr]*lane), past: make(map[netip.Addr]faultspec.Count),
 	}
 	if err := s.open(name); err != nil {
 		if errors.Is(err, os.ErrPermission) {
@@ -137,10 +138,10 @@ func (s *Shaper) queueFrom(sources []netip.Addr) error {
 
 // Set replaces the shapes of all sources. If the shape of a source ends or changes, its delayed packets are released at
 // once.
-func (s *Shaper) Set(shapes map[netip.Addr]Shape) error {
+func (s *Shaper) Set(shapes map[netip.Addr]faultspec.Shape) error {
 	s.setting.Lock()
 	defer s.setting.Unlock()
-	wanted := make(map[netip.Addr]Shape, len(shapes))
+	wanted := make(map[netip.Addr]faultspec.Shape, len(shapes))
 	var sources []netip.Addr
 	for source, shape := range shapes {
 		source = source.Unmap()
@@ -162,7 +163,7 @@ func (s *Shaper) Set(shapes map[netip.Addr]Shape) error {
 		if l := s.lanes[source]; l != nil {
 			if l.shape != shape {
 				// What follows must not wait behind what an earlier shape held.
-				l.shape, l.jitter, l.last, l.free = shape, Jitter{}, 0, 0
+				l.shape, l.jitter, l.last, l.free = shape, faultspec.Jitter{}, 0, 0
 				s.letGo(func(h hold) bool { return h.source == source })
 			}
 			continue
@@ -199,10 +200,10 @@ func (s *Shaper) letGo(meant func(hold) bool) {
 }
 
 // Counts returns what was done to each source that was ever shaped.
-func (s *Shaper) Counts() map[netip.Addr]Count {
+func (s *Shaper) Counts() map[netip.Addr]faultspec.Count {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	counts := make(map[netip.Addr]Count)
+	counts := make(map[netip.Addr]faultspec.Count)
 	maps.Copy(counts, s.past)
 	for source, l := range s.lanes {
 		counts[source] = l.count

@@ -20,6 +20,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // The tests of this file run in a network namespace of their own: the test binary calls
@@ -42,7 +43,7 @@ func TestMain(m *testing.M) {
 	case "agent": // shapes until it is killed
 		s, err := Open("capsize_agent", netip.Addr{}, 1)
 		if err == nil {
-			err = s.Set(map[netip.Addr]Shape{netip.MustParseAddr("127.0.0.2"): {Delay: MaxDelay}})
+			err = s.Set(map[netip.Addr]faultspec.Shape{netip.MustParseAddr("127.0.0.2"): {Delay: faultspec.MaxDelay}})
 		}
 		fmt.Println("set", err)
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -70,9 +71,9 @@ func newShaper(t *testing.T) *Shaper {
 	return s
 }
 
-func set(t *testing.T, s *Shaper, source string, shape Shape) {
+func set(t *testing.T, s *Shaper, source string, shape faultspec.Shape) {
 	t.Helper()
-	if err := s.Set(map[netip.Addr]Shape{netip.MustParseAddr(source): shape}); err != nil {
+	if err := s.Set(map[netip.Addr]faultspec.Shape{netip.MustParseAddr(source): shape}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -139,37 +140,37 @@ func TestEachEffectIsSeenByTheReceiverAndOnlyThere(t *testing.T) {
 	for name, a := range addresses {
 		for _, effect := range []struct {
 			name  string
-			shape Shape
-			check func(arrived []arrival, c Count) bool
+			shape faultspec.Shape
+			check func(arrived []arrival, c faultspec.Count) bool
 		}{
-			{"nothing", Shape{}, func(arrived []arrival, c Count) bool {
-				return len(arrived) == n && c == Count{Seen: n}
+			{"nothing", faultspec.Shape{}, func(arrived []arrival, c faultspec.Count) bool {
+				return len(arrived) == n && c == faultspec.Count{Seen: n}
 			}},
-			{"delay", Shape{Delay: 50 * time.Millisecond}, func(arrived []arrival, c Count) bool {
+			{"delay", faultspec.Shape{Delay: 50 * time.Millisecond}, func(arrived []arrival, c faultspec.Count) bool {
 				soonest := slices.MinFunc(arrived, func(a, b arrival) int { return int(a.took - b.took) }).took
 				return len(arrived) == n && c.Delayed == n && soonest >= 50*time.Millisecond
 			}},
-			{"loss", Shape{Loss: 0.3}, func(arrived []arrival, c Count) bool {
+			{"loss", faultspec.Shape{Loss: 0.3}, func(arrived []arrival, c faultspec.Count) bool {
 				return about(c.Lost, 0.3, n) && uint64(len(arrived)) == n-c.Lost
 			}},
-			{"duplicate", Shape{Duplicate: 0.3}, func(arrived []arrival, c Count) bool {
+			{"duplicate", faultspec.Shape{Duplicate: 0.3}, func(arrived []arrival, c faultspec.Count) bool {
 				return about(c.Duplicated, 0.3, n) && uint64(len(arrived)) == n+c.Duplicated
 			}},
-			{"reorder", Shape{Delay: 50 * time.Millisecond, Reorder: 0.3}, func(arrived []arrival, c Count) bool {
+			{"reorder", faultspec.Shape{Delay: 50 * time.Millisecond, Reorder: 0.3}, func(arrived []arrival, c faultspec.Count) bool {
 				return len(arrived) == n && c.Reordered > n/5 &&
 					!slices.IsSortedFunc(arrived, func(a, b arrival) int { return int(a.number) - int(b.number) })
 			}},
-			{"corrupt", Shape{Corrupt: 0.3}, func(arrived []arrival, c Count) bool {
+			{"corrupt", faultspec.Shape{Corrupt: 0.3}, func(arrived []arrival, c faultspec.Count) bool {
 				return about(c.Corrupted, 0.3, n) && uint64(len(arrived)) == n-c.Corrupted
 			}},
-			{"rate", Shape{Rate: 1 << 20}, func(arrived []arrival, c Count) bool { // 1000 packets of 128 bytes or more
+			{"rate", faultspec.Shape{Rate: 1 << 20}, func(arrived []arrival, c faultspec.Count) bool { // 1000 packets of 128 bytes or more
 				return len(arrived) == n && arrived[n-1].after > 120*time.Millisecond && c.Limited > n/2
 			}},
 		} {
 			t.Run(name+" "+effect.name, func(t *testing.T) {
 				s := newShaper(t)
 				set(t, s, a.peer, effect.shape)
-				counted := func() Count { return s.Counts()[netip.MustParseAddr(a.peer)] }
+				counted := func() faultspec.Count { return s.Counts()[netip.MustParseAddr(a.peer)] }
 				passed := func() int {
 					proctest.Eventually(t, "the packets are read", func() bool { return counted().Seen >= n })
 					c := counted()
@@ -202,7 +203,7 @@ func TestAHealLetsGoAtOnceWhatIsHeld(t *testing.T) {
 		return
 	}
 	s := newShaper(t)
-	set(t, s, "127.0.0.2", Shape{Delay: MaxDelay})
+	set(t, s, "127.0.0.2", faultspec.Shape{Delay: faultspec.MaxDelay})
 	healed := make(chan error, 1)
 	go func() {
 		for end := time.Now().Add(patience); s.Counts()[netip.MustParseAddr("127.0.0.2")].Delayed < 10 && time.Now().Before(end); {
@@ -260,7 +261,7 @@ func TestTheProtectedAddressIsNeverShaped(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = s.Close() }()
-	err = s.Set(map[netip.Addr]Shape{netip.MustParseAddr("::ffff:127.0.0.2"): {Loss: 1}})
+	err = s.Set(map[netip.Addr]faultspec.Shape{netip.MustParseAddr("::ffff:127.0.0.2"): {Loss: 1}})
 	if err == nil || !strings.Contains(err.Error(), "controller's session") {
 		t.Errorf("got %v", err)
 	}
@@ -272,11 +273,11 @@ func TestADelayIsOverWhenAnotherShapeOfItsSourceStays(t *testing.T) {
 		return
 	}
 	s := newShaper(t)
-	set(t, s, "127.0.0.2", Shape{Delay: 3 * time.Second, Loss: 0.01})
+	set(t, s, "127.0.0.2", faultspec.Shape{Delay: 3 * time.Second, Loss: 0.01})
 	if arrived := send(t, "127.0.0.2", "127.0.0.1", 20, exactly(0), 100*time.Millisecond); len(arrived) > 0 {
 		t.Fatalf("%d arrived, though all are held", len(arrived))
 	}
-	set(t, s, "127.0.0.2", Shape{Loss: 0.01})
+	set(t, s, "127.0.0.2", faultspec.Shape{Loss: 0.01})
 	arrived := send(t, "127.0.0.2", "127.0.0.1", 20, exactly(0), time.Second)
 	if len(arrived) < 15 {
 		t.Errorf("%d of 20 arrived within a second after the delay was over", len(arrived))
@@ -314,7 +315,7 @@ func TestEveryPacketOfALongDelayArrivesOrIsCounted(t *testing.T) {
 	s.mu.Lock()
 	s.room = fit * (packetOverhead + size)
 	s.mu.Unlock()
-	set(t, s, source.String(), Shape{Delay: MaxDelay})
+	set(t, s, source.String(), faultspec.Shape{Delay: faultspec.MaxDelay})
 	sender, err := net.ListenUDP("udp", &net.UDPAddr{IP: source.AsSlice()})
 	if err != nil {
 		t.Fatal(err)
@@ -369,7 +370,7 @@ func TestPacketsAreShapedInAUserNamespace(t *testing.T) {
 		}
 		return
 	}
-	expect := func(s *Shaper, shape Shape, want int) {
+	expect := func(s *Shaper, shape faultspec.Shape, want int) {
 		t.Helper()
 		set(t, s, "127.0.0.2", shape)
 		if got := len(send(t, "127.0.0.2", "127.0.0.1", 10, exactly(want), 500*time.Millisecond)); got != want {
@@ -377,8 +378,8 @@ func TestPacketsAreShapedInAUserNamespace(t *testing.T) {
 		}
 	}
 	s := newShaper(t)
-	expect(s, Shape{Duplicate: 1}, 20)
-	expect(s, Shape{Corrupt: 1}, 0)
+	expect(s, faultspec.Shape{Duplicate: 1}, 20)
+	expect(s, faultspec.Shape{Corrupt: 1}, 0)
 	_ = s.Close()
 	runtime.LockOSThread() // capabilities belong to the thread, which ends with the test
 	only := [2]unix.CapUserData{{Effective: 1 << unix.CAP_NET_ADMIN, Permitted: 1 << unix.CAP_NET_ADMIN}}
@@ -386,9 +387,9 @@ func TestPacketsAreShapedInAUserNamespace(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = newShaper(t)
-	expect(s, Shape{Loss: 1}, 0)
-	expect(s, Shape{Delay: time.Millisecond}, 10)
-	err := s.Set(map[netip.Addr]Shape{netip.MustParseAddr("127.0.0.2"): {Duplicate: 1}})
+	expect(s, faultspec.Shape{Loss: 1}, 0)
+	expect(s, faultspec.Shape{Delay: time.Millisecond}, 10)
+	err := s.Set(map[netip.Addr]faultspec.Shape{netip.MustParseAddr("127.0.0.2"): {Duplicate: 1}})
 	if err == nil || !strings.Contains(err.Error(), "CAP_NET_RAW") {
 		t.Errorf("duplicates without raw sockets: %v", err)
 	}

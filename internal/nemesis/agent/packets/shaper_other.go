@@ -5,6 +5,8 @@ package packets
 import (
 	"errors"
 	"net/netip"
+
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 // Shaper needs Linux.
@@ -19,10 +21,10 @@ func Open(string, netip.Addr, uint64) (*Shaper, error) {
 func (*Shaper) How() string { return "" }
 
 // Set does nothing, since there is no shaper.
-func (*Shaper) Set(map[netip.Addr]Shape) error { return nil }
+func (*Shaper) Set(map[netip.Addr]faultspec.Shape) error { return nil }
 
 // Counts returns nothing.
-func (*Shaper) Counts() map[netip.Addr]Count { return nil }
+func (*Shaper) Counts() map[netip.Addr]faultspec.Count { return nil }
 
 // Close does nothing.
 func (*Shaper) Close() error { return nil }

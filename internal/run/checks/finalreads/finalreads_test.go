@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/workloads"
@@ -174,7 +175,7 @@ func TestTheFinalReadsContinueForAsLongAsTheyMakeProgress(t *testing.T) {
 		c.UseRegisters(100)
 		c.Env.Workload = fixedKeys{Workload: c.Env.Workload}
 		c.Env.Loop.Generator = fixedKeys{}
-		c.Checkers = []checkers.Checker{&checkers.Liveness{Bound: c.Env.RecoveryLimit}}
+		c.Checkers = []checkers.Checker{&service.Liveness{Bound: c.Env.RecoveryLimit}}
 		(&Check{Env: c.Env}).Run(ctx)
 	}, map[string]probetest.Case{
 		"the nodes are slow": {Want: "valid .*covered 100 keys", Setup: func(c *probetest.Cluster) {

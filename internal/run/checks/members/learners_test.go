@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
 )
 
 // learnerLags keeps n3 at the first index until a time, in a system whose nodes report only their commit indexes.

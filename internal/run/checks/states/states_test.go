@@ -9,12 +9,13 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
 func TestOnlyAReplicaThatDiffersAtTheSameChangeIsAccused(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
-		c.Checkers = []checkers.Checker{&checkers.Agreement{Promised: true}}
+		c.Checkers = []checkers.Checker{&consensus.Agreement{Promised: true}}
 		c.Update(func() { c.Committed = 5 })
 		Check{Env: c.Env}.Run(ctx)
 		c.Env.Say("lags: %t", c.Env.Recovery.NodeLags)

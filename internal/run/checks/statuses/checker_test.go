@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 )
 
@@ -53,7 +54,7 @@ func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {
 			run.History = append(run.History, e)
 		}
 		run.Doubts = Checker{}.Doubts(run)
-		result := checkers.JudgeAll(t.Context(), run, []checkers.Checker{Checker{}})[0]
+		result := judging.JudgeAll(t.Context(), run, []checkers.Checker{Checker{}})[0]
 		if result.EffectiveVerdict() != c.verdict || !strings.Contains(result.Summary, c.summary) {
 			t.Errorf("%s: %s; want %s with %q", result.Verdict, result.Summary, c.verdict, c.summary)
 		}

@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers the faults
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin" // registers the faults
 )
 
 const pollInterval = 100 * time.Millisecond

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
-	_ "github.com/capsize-raft/capsize/nemesis/builtin"
 )
 
 const waited = 25 * time.Second

@@ -14,6 +14,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
@@ -62,7 +64,7 @@ func TestSeeds(t *testing.T, seeds uint64, check func(context.Context, *Cluster)
 // that verdict follow, and then what the check has said and noted.
 func (c *Cluster) Result() string {
 	events := c.History.Events()
-	judges := slices.Concat(c.Checkers, checkers.Probes(events), checkers.EmergencyProbes(events))
+	judges := slices.Concat(c.Checkers, service.Probes(events), service.EmergencyProbes(events))
 	if setAside := pairs.SetAsideIn(events, c.Controls); len(setAside) > 0 {
 		judges = append(judges, aside.Checker(setAside))
 	}
@@ -71,8 +73,8 @@ func (c *Cluster) Result() string {
 	}
 	run := &checkers.Run{Nodes: c.Env.Nodes, History: events}
 	run.Doubts = doubts.Of(judges, run)
-	results := checkers.JudgeAll(context.Background(), run, judges)
-	verdict := checkers.Overall(results)
+	results := judging.JudgeAll(context.Background(), run, judges)
+	verdict := judging.Overall(results)
 	results = lists.Filter(results, func(r checkers.Result) bool { return r.Verdict == verdict })
 	return string(verdict) + " " + lists.Join(results, "; ", func(r checkers.Result) string { return r.Summary }) + c.said
 }

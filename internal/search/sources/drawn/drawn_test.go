@@ -237,7 +237,7 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 			s := newSource(harness.DefaultPlan(), true /* isDurable */)
 			s.subject.Timing = subject.TimingOf(c.cluster)
 			s.subject.System.Works = func(fault schedule.Fault, _ schedule.Params) bool {
-				return c.hasDiskFaults || fault.About().GroupName() != "disk"
+				return c.hasDiskFaults || fault.About().Group != "disk"
 			}
 			s.subject.DrawnTests = powerFailuresAt - 1
 			second, err := s.Next()
