@@ -196,13 +196,8 @@ func (o FileOptions) command(path, workload string) string {
 // RemoveTemporary removes the temporary files of [FileOptions.Judge], for a program that exits before it returns.
 func RemoveTemporary() { historyfile.RemoveTemporary() }
 
-// WriteOrders writes a linearization of each key as a line of JSON: see [checkers.Order]. The history is that
-// of a run directory or a file. The file to must not exist.
-func WriteOrders(ctx context.Context, path, workload, to string) (err error) {
-	return FileOptions{Workload: workload}.WriteOrders(ctx, path, to)
-}
-
-// WriteOrders does the same for a history about which more is known.
+// WriteOrders writes a linearization of each key as a line of JSON: see [checkers.Order]. The history is that of a run
+// directory or a file. The file to must not exist.
 func (o FileOptions) WriteOrders(ctx context.Context, path, to string) (err error) {
 	all, run, err := o.evidence(ctx, path)
 	if err != nil {

@@ -308,7 +308,7 @@ func TestLinearizationsAreWritten(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteOrders(t.Context(), path, "", to); err != nil {
+	if err := (FileOptions{Workload: ""}).WriteOrders(t.Context(), path, to); err != nil {
 		t.Fatal(err)
 	}
 	if data, err := os.ReadFile(to); err != nil || string(data) != `{"key":"","verdict":"valid","method":"unique values","invoked":[0,1]}`+"\n" {
@@ -321,10 +321,10 @@ func TestLinearizationsAreWritten(t *testing.T) {
 	if data, err := os.ReadFile(shifted); err != nil || !strings.Contains(string(data), `"invoked":[0,1]}`) {
 		t.Errorf("%v: %s", err, data)
 	}
-	if err := WriteOrders(t.Context(), path, "", to); err == nil {
+	if err := (FileOptions{Workload: ""}).WriteOrders(t.Context(), path, to); err == nil {
 		t.Error("a file that is there was written over")
 	}
-	if err := WriteOrders(t.Context(), path, "unique-ids", filepath.Join(dir, "none")); err == nil || !strings.Contains(err.Error(), "linearizability checker") {
+	if err := (FileOptions{Workload: "unique-ids"}).WriteOrders(t.Context(), path, filepath.Join(dir, "none")); err == nil || !strings.Contains(err.Error(), "linearizability checker") {
 		t.Error(err)
 	}
 }

@@ -28,9 +28,9 @@ type System struct {
 	Vary func(p *Plan) (map[string][]string, error)
 	// Module is the path of the Go module under test. Empty: the module of the program.
 	Module string
-	// AppliedTerm: the term in a node's status is that of the last change it applied. See [checkers.Invariants].
+	// AppliedTerm: the term in a node's status is that of the last change it applied.
 	AppliedTerm bool
-	// ServeWithin is how long a connected quorum may take until it serves, generously: see [checkers.QuorumServes]. 0:
+	// ServeWithin is how long a connected quorum may take until it serves, generously. 0:
 	// the system promises none.
 	ServeWithin time.Duration
 	// AnyQuorum: the system serves even if other nodes reach a part of the quorum.

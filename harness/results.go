@@ -4,8 +4,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// These types occur in the signatures of this package. They are defined with the run directory, which simulations share.
-// docs/results.md describes their fields.
+// These types occur in the signatures of this package. They are defined with the run directory, which simulations
+// share. docs/results.md describes their fields.
 type (
 	// Directory is a run directory: everything that is known about one run. Its methods return the paths of its files.
 	Directory = rundir.Directory

@@ -132,7 +132,8 @@ func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supe
 		plan: plan, options: o, interruption: &probe.Interruption{Clock: clock.Goroutines{Origin: now}},
 		progress: &runProgress{line: progress.Line{Out: io.Discard}},
 	}
-	r.Active = rundir.NewActive(dir, rundir.Facts{ID: rundir.NewID(now), Started: now, Nodes: plan.nodeNames()}, r.progress.Say)
+	r.Active = rundir.NewActive(dir, rundir.Facts{ID: rundir.NewID(now), Started: now, Nodes: plan.nodeNames()},
+		r.progress.Say)
 	if err := os.Remove(dir.History()); err != nil {
 		return err
 	}

@@ -6,12 +6,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
 	original := filepath.Join(t.TempDir(), "mine.yaml")
-	text := command.Starter(original)
+	text := gaps.WithExamples(command.MarkedStarter(original, ""))
 	if err := os.WriteFile(original, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}

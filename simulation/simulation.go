@@ -62,8 +62,8 @@ type Plan struct {
 	Rate          float64       // operations per second of all clients; default 100
 	OpTimeout     time.Duration // default 2 s
 	RecoveryLimit time.Duration // for each node to answer after all faults are healed; default 30 s
-	// ServeWithin is the time until an operation succeeds while faults leave a connected quorum: see
-	// [checkers.QuorumServes]. Default 30 s; negative: no limit.
+	// ServeWithin is the time until an operation succeeds while faults leave a connected quorum. The default
+	// is 30 s, and a negative time sets no limit.
 	ServeWithin time.Duration
 
 	// Nemesis has the fault groups from which faults are chosen at random; default partition, pause, kill and packet;

@@ -213,9 +213,8 @@ type ClientCapabilities struct {
 	// ready once it has answered a put and a get.
 	Probe func(ctx context.Context) error
 	// Documented reports whether the system's documentation lists an error with this text. Any other error
-	// makes the verdict of the run unknown, except lost connections and time-outs: see
-	// [github.com/capsize-raft/capsize/checkers.Errors]. Documented is also called on clients without a
-	// connection.
+	// makes the verdict of the run unknown, except lost connections and time-outs. Documented is also called on
+	// clients without a connection.
 	Documented func(text string) bool
 }
 

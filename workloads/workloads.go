@@ -80,9 +80,6 @@ type Step struct {
 // Perform performs op now.
 func Perform(op Op) Step { return Step{op: op, perform: true} }
 
-// Wait waits until an operation of another thread has completed.
-func Wait() Step { return Step{waits: true} }
-
 // Sleep waits for a time.
 func Sleep(until time.Duration) Step { return Step{until: until} }
 

@@ -102,10 +102,18 @@ func TestTheArchitecturePageDescribesEveryFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for dir := range mayImport {
-		folder := folderOf(dir)
-		if folder != "ci" && folder != "cmd" && !strings.Contains(string(page), "\n| `"+folder+"` |") {
-			t.Errorf("ARCHITECTURE.md has no row for %s", folder)
+	public, internal, _ := strings.Cut(string(page), "\ninternal/\n")
+	for _, level := range []struct{ dir, tree, indent string }{{"../..", public, ""}, {"../../internal", internal, "  "}} {
+		list := exec.Command("git", "ls-tree", "-d", "--name-only", "HEAD")
+		list.Dir = level.dir
+		folders, err := list.Output()
+		if err != nil || len(folders) == 0 {
+			t.Fatalf("list the folders of %s: %v", level.dir, err)
+		}
+		for folder := range strings.FieldsSeq(string(folders)) {
+			if folder[0] != '.' && folder != "internal" && !strings.Contains("\n"+level.tree, "\n"+level.indent+folder+"/ ") {
+				t.Errorf("the tree in ARCHITECTURE.md has no line for %s", folder)
+			}
 		}
 	}
 }

@@ -66,13 +66,6 @@ var harmlessVerdictChanges = map[string]string{
 	"internal/foreign/stores.etcdRequests.agreesWithWatches": "it sets no verdict of a result",
 }
 
-// deciders compute their own verdicts step by step, before there is any finding.
-var deciders = []string{
-	"checkers/linearizability", "internal/checkers/linearizability", "internal/checkers/elements",
-	"internal/checkers/invariants", "internal/checkers/kafka", "internal/checkers/sessions",
-	"internal/checkers/transactions",
-}
-
 func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 	used := make(map[string]bool)
 	for name, file := range goFiles(t, false) {
@@ -80,11 +73,15 @@ func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 			// Its type Excuse is only the ground of an excuse, and has no verdict.
 			continue
 		}
-		for _, function := range weakeningFunctions(file) {
+		isSuspect := weakens
+		if within(name, "checkers") || within(name, "internal/checkers") {
+			// A checker computes its own verdict step by step, before there is any finding.
+			isSuspect = createsExcuse
+		}
+		for _, function := range functionsWith(file, isSuspect) {
 			function = path.Dir(name) + "." + function
 			used[function] = true
-			isChecker := slices.ContainsFunc(deciders, func(dir string) bool { return within(name, dir) })
-			if harmlessVerdictChanges[function] == "" && name != "internal/checkers/excuses/excuses.go" && !isChecker {
+			if harmlessVerdictChanges[function] == "" && name != "internal/checkers/excuses/excuses.go" {
 				t.Errorf("%s may weaken a finding; add a doubt or a row to the table in internal/checkers/excuses/excuses.go", function)
 			}
 		}
@@ -98,14 +95,14 @@ func TestOnlyTheTableOfExcusesWeakensAFinding(t *testing.T) {
 
 var (
 	weakResult = regexp.MustCompile(`^checkers\.(Valid|Unknown|Result\{.*)$`)
-	excuseType = regexp.MustCompile(`^(check(ers)?\.)?Excuse$`)
+	excuseType = regexp.MustCompile(`^(checkers\.)?Excuse$`)
 )
 
-// weakeningFunctions returns the functions that create an excuse, or overwrite a verdict or a whole result.
-func weakeningFunctions(file *ast.File) (names []string) {
+// functionsWith returns the names of the functions in which a node meets a condition.
+func functionsWith(file *ast.File, condition func(ast.Node) bool) (names []string) {
 	for _, declaration := range file.Decls {
 		function, isFunction := declaration.(*ast.FuncDecl)
-		if !isFunction || !slices.ContainsFunc(slices.Collect(ast.Preorder(function)), weakens) {
+		if !isFunction || !slices.ContainsFunc(slices.Collect(ast.Preorder(function)), condition) {
 			continue
 		}
 		name := function.Name.Name
@@ -117,15 +114,18 @@ func weakeningFunctions(file *ast.File) (names []string) {
 	return names
 }
 
+func createsExcuse(node ast.Node) bool {
+	literal, is := node.(*ast.CompositeLit)
+	return is && literal.Type != nil && excuseType.MatchString(types.ExprString(literal.Type))
+}
+
+// weakens reports whether a node creates an excuse, or overwrites a verdict or a whole result.
 func weakens(node ast.Node) bool {
-	switch n := node.(type) {
-	case *ast.CompositeLit:
-		return n.Type != nil && excuseType.MatchString(types.ExprString(n.Type))
-	case *ast.AssignStmt:
+	if n, is := node.(*ast.AssignStmt); is {
 		isWeak := func(e ast.Expr) bool { return weakResult.MatchString(types.ExprString(e)) }
 		return n.Tok == token.ASSIGN && slices.ContainsFunc(n.Rhs, isWeak)
 	}
-	return false
+	return createsExcuse(node)
 }
 
 func TestInspectedEvidenceAndWeakenedFindingsAreFound(t *testing.T) {
@@ -139,13 +139,13 @@ func TestInspectedEvidenceAndWeakenedFindingsAreFound(t *testing.T) {
 		"f.Excuse = &checkers.Excuse{}":                     true,
 		"r.Verdict = checkers.Invalid":                      false,
 		"r := checkers.Result{Evidence: &checkers.Table{}}": false,
-		"r = checkers.ApplyExcuses(run, r)":                 false,
+		"r = excuses.ApplyExcuses(run, r)":                  false,
 	} {
 		file, err := parser.ParseFile(token.NewFileSet(), "p.go", "package p; func f() {"+body+"}", 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := len(inspectionsOfEvidence(file))+len(weakeningFunctions(file)) > 0; got != want {
+		if got := len(inspectionsOfEvidence(file))+len(functionsWith(file, weakens)) > 0; got != want {
 			t.Errorf("%s: found is %t", body, got)
 		}
 	}

@@ -88,12 +88,12 @@ var mayImport = map[string][]string{
 
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
-	"ci/soak":                  {"harness", "deploy/build", "reports", "run/rundir"},
+	"ci/soak":                  {"harness", "commands/nightly", "deploy/build", "reports", "run/rundir"},
 	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "reports"},
 	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "commands/bisect", "reports"},
-	"ci/bench/simulate":        {"harness", "virtual"},
+	"ci/bench/simulate":        {"harness", "search", "virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},
 	"ci/bench/internal":        {"histories"},
@@ -263,8 +263,8 @@ func TestFilesAndFunctionsAreShort(t *testing.T) {
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return nil
 		}
-		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
-		if err != nil {
+		file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution|parser.ParseComments)
+		if err != nil || ast.IsGenerated(file) {
 			return err
 		}
 		if lines := files.Position(file.FileEnd).Line; lines > mostFileLines {

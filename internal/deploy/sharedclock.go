@@ -18,7 +18,8 @@ import (
 // With a shared clock, the checker of the invariants also detects an election, a commit or a read that precedes the
 // message which justifies it, and the fsyncs can be compared with the traces.
 func (d *Deployment) sharesClock() bool {
-	return d.plan.OrderedTraces && d.onThisMachine() && !d.schedule.Needs(faultspec.Clocks) && !d.schedule.Uses(UpgradeFault)
+	return d.plan.OrderedTraces && d.onThisMachine() && !d.schedule.Needs(faultspec.Clocks) &&
+		!d.schedule.Uses(UpgradeFault)
 }
 
 // onThisMachine reports whether the nodes certainly have the files and the kernel of the checker.

@@ -15,11 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// CheckersOf returns the checkers for an imported history: see [Imported].
-func CheckersOf(events []histories.Event, limits checkers.Limits) []checkers.Checker {
-	return (&Imported{Events: events}).Checkers(limits)
-}
-
 // Imported judges an imported history of transfers, such as that of Jepsen's bank tests. The number of accounts and
 // their opening balances come from the reads. Like Jepsen, it checks that the total is constant and no balance is
 // negative. In addition, the history must be linearizable, unless the system promises less.

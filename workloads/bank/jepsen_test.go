@@ -74,3 +74,8 @@ func TestAnImportedBankIsChecked(t *testing.T) {
 		}
 	}
 }
+
+// CheckersOf returns the checkers for an imported history: see [Imported].
+func CheckersOf(events []histories.Event, limits checkers.Limits) []checkers.Checker {
+	return (&Imported{Events: events}).Checkers(limits)
+}

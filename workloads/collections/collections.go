@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
@@ -261,6 +259,3 @@ func (g *generator) Completed(op histories.Operation) { g.keys.Completed(op, Rea
 
 // Final returns reads of the keys in use and of the last replaced ones.
 func (g *generator) Final() []workloads.Op { return g.keys.Final(Read) }
-
-// Model returns the model of one list, set or counter.
-func (w *Workload) Model() porcupine.Model { return w.kind.object.Model() }

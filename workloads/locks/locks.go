@@ -18,8 +18,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
@@ -129,9 +127,6 @@ func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 		&fencing.Checker{},
 	}
 }
-
-// Model returns the model of one register.
-func Model() porcupine.Model { return linearizability.Register.Model() }
 
 // NewGenerator returns the generator of a run.
 func (w *Workload) NewGenerator(seed uint64, threads int) workloads.Generator {

@@ -9,8 +9,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
@@ -177,6 +175,3 @@ func (g *generator) Final() []workloads.Op {
 	}
 	return ops
 }
-
-// Model returns the model of one queue.
-func Model() porcupine.Model { return linearizability.Queue.Model() }

@@ -59,7 +59,8 @@ func (v *Votes) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	conflict := findConflict(all, allowed, ofNode)
 	switch {
 	case conflict != nil:
-		return checkers.Result{Verdict: checkers.Unknown, Summary: describe(conflict) + ", with a restart in between. That is " +
+		return checkers.Result{Verdict: checkers.Unknown, Summary: describe(conflict) +
+			", with a restart in between. That is " +
 			"a violation if a vote is durable when it is logged: say so with vote-line-after-sync"}
 	case len(all) == 0 && len(run.Nodes) == 1:
 		return checkers.Skipped("", "a single node needs no votes", nil)
@@ -145,7 +146,9 @@ const (
 
 // eachLine calls do with the lines of a log. It leaves out a line that may have been cut within a value of the
 // patterns, and then returns an error, because that value can neither accuse a node nor clear it.
-func eachLine(ctx context.Context, run *checkers.Run, path string, patterns []*regexp.Regexp, do func(int, string)) error {
+func eachLine(
+	ctx context.Context, run *checkers.Run, path string, patterns []*regexp.Regexp, do func(int, string),
+) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
@@ -234,7 +237,9 @@ func unrefuted(all []logRecord, unread []string, key, summary string) checkers.R
 	case len(unread) > 0:
 		return checkers.Result{Verdict: checkers.Unknown, Summary: "incomplete input: " + strings.Join(unread, "; ")}
 	case len(all) == 0:
-		return checkers.Result{Verdict: checkers.Unknown, Summary: "no line of the logs matches " + key + ": nothing to check"}
+		return checkers.Result{
+			Verdict: checkers.Unknown, Summary: "no line of the logs matches " + key + ": nothing to check",
+		}
 	}
 	return checkers.Result{Verdict: checkers.Valid, Summary: summary}
 }

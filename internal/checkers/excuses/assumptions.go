@@ -36,7 +36,9 @@ func (x *Excuser) damage(f *checkers.Finding) string { return x.afterDamage(f, x
 // A system that misses the flipped bit and returns a wrong value has broken its promise, so no wrong answer is covered.
 func (x *Excuser) detectedDamage(f *checkers.Finding) string { return x.afterDamage(f, x.isRefusedIn) }
 
-func (x *Excuser) afterDamage(f *checkers.Finding, explains func(checkers.BrokenAssumption, *checkers.Finding) bool) string {
+func (x *Excuser) afterDamage(
+	f *checkers.Finding, explains func(checkers.BrokenAssumption, *checkers.Finding) bool,
+) string {
 	if !slices.ContainsFunc(x.Run.Breaches, func(b checkers.BrokenAssumption) bool { return explains(b, f) }) {
 		return ""
 	}
@@ -46,7 +48,9 @@ func (x *Excuser) afterDamage(f *checkers.Finding, explains func(checkers.Broken
 // nameDamage names the faults that explain any of some findings.
 func (x *Excuser) nameDamage(findings ...checkers.Finding) string {
 	explaining := lists.Filter(x.Run.Breaches, func(b checkers.BrokenAssumption) bool {
-		return slices.ContainsFunc(findings, func(f checkers.Finding) bool { return x.spreadsTo(b, &f) || x.isRefusedIn(b, &f) })
+		return slices.ContainsFunc(findings, func(f checkers.Finding) bool {
+			return x.spreadsTo(b, &f) || x.isRefusedIn(b, &f)
+		})
 	})
 	return lists.Join(ByFaults(explaining), " and ", checkers.BrokenAssumption.String)
 }

@@ -350,7 +350,7 @@ func New(run *checkers.Run) *Excuser {
 	return x
 }
 
-// Excuse applies the table to a finding. It is the only function that creates a [check.Excuse].
+// Excuse applies the table to a finding. It is the only function that creates a [checkers.Excuse].
 func (x *Excuser) Excuse(f *checkers.Finding) {
 	if f.Class == checkers.ClassCrash && f.Stop == nil { // The finding is from a checker that is not built in.
 		f.Stop = &checkers.Stop{Output: strings.Split(f.Text, "\n"), Untimed: f.From != f.To}

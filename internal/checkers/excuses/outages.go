@@ -81,7 +81,9 @@ func (x *Excuser) bypassedCut(f *checkers.Finding) string {
 // The other nodes must serve without it as long as they are a quorum, so their timeouts are not covered then.
 func (x *Excuser) knownOutage(f *checkers.Finding) string {
 	healed, _ := windows.LastHeal(x.Run.History)
-	down := x.downAfter(f, func(exit checkers.Finding) bool { return exit.IsExcusedBy(checkers.RuleKnown) && exit.To >= healed })
+	down := x.downAfter(f, func(exit checkers.Finding) bool {
+		return exit.IsExcusedBy(checkers.RuleKnown) && exit.To >= healed
+	})
 	if x.needs(f, down) {
 		return "a known finding keeps " + lists.And(down) + " from running"
 	}

@@ -27,7 +27,7 @@ const (
 	Snapshots                               // I14
 	Membership                              // I15
 	LinearizableReads                       // I16
-	Liveness                                // I17, which the liveness checker of package checkers decides
+	Liveness                                // I17, which the liveness checker of package service decides
 	ReplicationView                         // I18
 )
 

@@ -62,7 +62,8 @@ func EachGroup(
 // severity orders the results of groups. A violation that a fault excuses must not hide one that none does.
 func severity(r checkers.Result) int {
 	return slices.Index([]bool{
-		r.Skipped(), r.Verdict == checkers.Valid, r.Verdict == checkers.Unknown, r.EffectiveVerdict() == checkers.Unknown, true,
+		r.Skipped(), r.Verdict == checkers.Valid, r.Verdict == checkers.Unknown,
+		r.EffectiveVerdict() == checkers.Unknown, true,
 	}, true)
 }
 

@@ -61,7 +61,9 @@ func (c *Errors) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		class := fmt.Sprint(bad, " ", classOf(op.Error))
 		kind := kinds[class]
 		if kind == nil {
-			kind = &checkers.ErrorKind{Text: op.Error, Unexpected: bad, First: op.Call, Outcomes: make(map[string]int), Example: op}
+			kind = &checkers.ErrorKind{
+				Text: op.Error, Unexpected: bad, First: op.Call, Outcomes: make(map[string]int), Example: op,
+			}
 			kinds[class] = kind
 		}
 		kind.Count++

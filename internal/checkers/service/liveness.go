@@ -36,7 +36,7 @@ type Liveness struct {
 // Name is "liveness".
 func (*Liveness) Name() string { return "liveness" }
 
-// Timed is true: see [check.Result].
+// Timed is true: see [checkers.Result].
 func (*Liveness) Timed() bool { return true }
 
 // Check measures the time of each node's first answer after the last heal, or without faults after the first of the

@@ -104,7 +104,7 @@ type probes string
 
 func (p probes) Name() string { return string(p) }
 
-// Timed is true: see [check.Result].
+// Timed is true: see [checkers.Result].
 func (probes) Timed() bool { return true }
 
 func (p probes) eventsIn(events []histories.Event) (own []*histories.Event) {

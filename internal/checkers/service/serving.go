@@ -34,17 +34,20 @@ const maxSilentOperations = 10
 // Name is "quorum-serves".
 func (*QuorumServes) Name() string { return "quorum-serves" }
 
-// Timed is true: see [check.Result].
+// Timed is true: see [checkers.Result].
 func (*QuorumServes) Timed() bool { return true }
 
 // Check reads the history until the final reads, which the checker liveness judges, or until the harness lost a host.
 func (s *QuorumServes) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	if s.Bound == 0 {
-		return checkers.Skipped(checkers.NeedServeLimit, "no time limit is set (--serve-within)", new(checkers.ServingEvidence))
+		return checkers.Skipped(checkers.NeedServeLimit, "no time limit is set (--serve-within)",
+			new(checkers.ServingEvidence))
 	}
 	isOperation := func(e histories.Event) bool { return e.Process >= 0 && !e.Final }
 	learners := histories.InitialLearners(run.History)
-	return judging.EachGroup(run, isOperation, func(own *checkers.Run, split *histories.Split, group string) checkers.Result {
+	return judging.EachGroup(run, isOperation, func(
+		own *checkers.Run, split *histories.Split, group string,
+	) checkers.Result {
 		copies := min(cmp.Or(s.Copies, len(run.Nodes)), len(run.Nodes)-len(learners))
 		groups := split.Names() // An operation may need any of them.
 		if group != "" {

@@ -190,7 +190,9 @@ func describeAvailability(e *checkers.AvailabilityEvidence, measured histories.O
 			words.Duration(e.Bound), words.Duration(longest.To-longest.From)))
 	}
 	if len(e.Recoveries) > 0 {
-		slowest := slices.MaxFunc(e.Recoveries, func(a, b checkers.Recovery) int { return cmp.Compare(a.AfterHit, b.AfterHit) })
+		slowest := slices.MaxFunc(e.Recoveries, func(a, b checkers.Recovery) int {
+			return cmp.Compare(a.AfterHit, b.AfterHit)
+		})
 		if slowest.AfterHit >= 0 {
 			parts = append(parts, fmt.Sprintf("the longest time from a fault to a new %s was %s (fault %d, %s)", success,
 				words.Duration(slowest.AfterHit), slowest.ID, slowest.Title()))

@@ -59,7 +59,8 @@ func (c *Fsyncs) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 		return checkers.Skipped(checkers.NeedMoreWrites, "no write of an entry lies between two recorded fsyncs", nil)
 	}
 	return checkers.Result{
-		Verdict: checkers.Valid, Summary: fmt.Sprintf("each of %s had its fsync", words.Plural(found.writes, "durable write")),
+		Verdict: checkers.Valid,
+		Summary: fmt.Sprintf("each of %s had its fsync", words.Plural(found.writes, "durable write")),
 	}
 }
 

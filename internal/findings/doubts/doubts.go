@@ -1,6 +1,6 @@
 // Package doubts describes circumstances that may explain a violation although the history does not record them, such
 // as the missing beginning of a file. Code that knows of such a circumstance adds a [Doubt] to the run instead of
-// changing a result, because only the table of excuses in package checkers decides whether a violation counts.
+// changing a result, because only the table in package excuses decides whether a violation counts.
 package doubts
 
 import (

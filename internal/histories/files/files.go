@@ -116,18 +116,6 @@ func (r Reader) scanPorcupine(
 	return reader.Scan(operations, yield)
 }
 
-// Plain reports whether a file is a history.jsonl as a run writes it, which [histories.Scan] reads.
-func Plain(path string) bool {
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = file.Close() }() // only read
-	head := make([]byte, peeked)
-	n, _ := io.ReadFull(file, head) // a short file is no error here
-	return bytes.HasPrefix(head[:n], []byte(`{"`)) && formatOf(head[:n]) == capsize
-}
-
 func scanOwn(r io.Reader, report *reading.Report, yield func(*histories.Event) error) error {
 	s, err := histories.NewScanner(r)
 	if err != nil {

@@ -87,9 +87,6 @@ func TestOneHistoryIsReadFromEachKindOfFile(t *testing.T) {
 				t.Errorf("%s: %v %q: %+v", name, err, truncated, events)
 			}
 		}
-		if Plain(path) {
-			t.Errorf("%s: taken for a history.jsonl", name)
-		}
 	}
 }
 

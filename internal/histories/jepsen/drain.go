@@ -26,7 +26,7 @@ type drain struct {
 // the drain, and the order of its elements is lost. An indeterminate drain may have removed all elements
 // that were never dequeued.
 //
-// A drain that returned a set has no order either. [Scan] marks its completion as stale.
+// A drain that returned a set has no order either. [Reader.Scan] marks its completion as stale.
 func WithoutDrains(events []histories.Event) []histories.Event {
 	drains, processes := drainsOf(events)
 	if len(drains) == 0 {

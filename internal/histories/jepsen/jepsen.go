@@ -26,20 +26,10 @@ import (
 // Read reads a history. It keeps only the names of the nemesis' operations. Drains of a queue become dequeues.
 func Read(r io.Reader) ([]histories.Event, error) { return Reader{}.all(r) }
 
-// ReadJSON reads a history whose operations are JSON objects, in an array or one after the other.
-func ReadJSON(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: JSON}.all(r) }
-
-// Scan reads a history event by event, without holding it. Drains remain: see [WithoutDrains]. Yield must not keep the
-// event. An error of yield ends the scan, and is returned as it is.
-func Scan(r io.Reader, yield func(*histories.Event) error) error {
-	_, err := Reader{}.Scan(r, yield)
-	return err
-}
-
 // Syntax is the notation of a history.
 type Syntax uint8
 
-// The notations that [Read], [ReadJSON] and [ReadLog] read.
+// The notations that a [Reader] reads.
 const (
 	EDN Syntax = iota
 	JSON
@@ -70,7 +60,8 @@ func (h Reader) all(r io.Reader) ([]histories.Event, error) {
 	return WithoutDrains(events), nil
 }
 
-// Scan is like the function [Scan], and also reports how it read the history.
+// Scan reads a history event by event, without holding it, and reports how it has read it. Drains remain: see
+// [WithoutDrains]. Yield must not keep the event. An error of yield ends the scan, and is returned as it is.
 func (h Reader) Scan(r io.Reader, yield func(*histories.Event) error) (reading.Report, error) {
 	if h.Syntax == Log {
 		return h.scanLog(r, yield)

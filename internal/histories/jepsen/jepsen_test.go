@@ -3,6 +3,7 @@ package jepsen
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -349,3 +350,6 @@ func FuzzReadLog(f *testing.F) {
 		}
 	})
 }
+
+// ReadJSON reads a history whose operations are JSON objects, in an array or one after the other.
+func ReadJSON(r io.Reader) ([]histories.Event, error) { return Reader{Syntax: JSON}.all(r) }

@@ -4,8 +4,8 @@
 //	[{"ClientId":0,"Kind":false,"Value":{"f":"write","key":"x","value":1},"Id":0},
 //	 {"ClientId":0,"Kind":true,"Value":{"type":"ok","value":1},"Id":0}]
 //
-// The Value of an event is a [Call] or a [Return]. [Read] also accepts an array of porcupine.Operation
-// with a Call as Input and a Return as Output. A call without a return, or with one of type info, is
+// The Value of an event is a [callValue] or a [returnValue]. The reader also accepts an array of porcupine.Operation
+// with these values as Input and Output. A call without a return, or with one of type info, is
 // indeterminate.
 //
 // Other tests have structs of their own as inputs and outputs. Those of Porcupine's examples, of MIT 6.5840 and of
@@ -25,8 +25,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// Call is the request of a client: the Value of a call event, the Input of an operation.
-type Call struct {
+// callValue is the request of a client: the Value of a call event, the Input of an operation.
+type callValue struct {
 	F     string          `json:"f"` // "read", "write", "cas" …
 	Key   string          `json:"key,omitempty"`
 	Value histories.Value `json:"value"` // the argument: null, an integer, integers, a transaction
@@ -36,8 +36,8 @@ type Call struct {
 	Final bool            `json:"final,omitempty"`
 }
 
-// Return is the response: the Value of a return event, the Output of an operation.
-type Return struct {
+// returnValue is the response: the Value of a return event, the Output of an operation.
+type returnValue struct {
 	Type     histories.Type  `json:"type"`  // ok, fail or info
 	Value    histories.Value `json:"value"` // the result
 	Revision int64           `json:"revision,omitempty"`
@@ -47,9 +47,9 @@ type Return struct {
 	Time     time.Duration   `json:"time,omitempty"`
 }
 
-// Events returns the operations of a history as Porcupine's events, for a model whose inputs are [Call]
-// and whose outputs are [Return]. Indeterminate operations return at the end.
-func Events(events []histories.Event) []porcupine.Event {
+// eventsOf returns the operations of a history as Porcupine's events, for a model whose inputs are [callValue]
+// and whose outputs are [returnValue]. Indeterminate operations return at the end.
+func eventsOf(events []histories.Event) []porcupine.Event {
 	var list, unknown []porcupine.Event
 	open := make(map[int]int) // process to the id of its call
 	ids := 0
@@ -60,7 +60,7 @@ func Events(events []histories.Event) []porcupine.Event {
 		}
 		if e.Type == histories.Invoke {
 			open[e.Process] = ids
-			list = append(list, porcupine.Event{ClientId: e.Process, Kind: porcupine.CallEvent, Id: ids, Value: Call{
+			list = append(list, porcupine.Event{ClientId: e.Process, Kind: porcupine.CallEvent, Id: ids, Value: callValue{
 				F: e.F, Key: e.Key, Value: e.Value, Node: e.Node, Time: e.Time, Stale: e.Stale, Final: e.Final,
 			}})
 			ids++
@@ -71,7 +71,7 @@ func Events(events []histories.Event) []porcupine.Event {
 			continue
 		}
 		delete(open, e.Process)
-		done := porcupine.Event{ClientId: e.Process, Kind: porcupine.ReturnEvent, Id: id, Value: Return{
+		done := porcupine.Event{ClientId: e.Process, Kind: porcupine.ReturnEvent, Id: id, Value: returnValue{
 			Type: e.Type, Value: e.Value, Revision: e.Revision, Refused: e.Refused, Error: e.Error,
 			Attempts: e.Attempts, Time: e.Time,
 		}}
@@ -86,7 +86,7 @@ func Events(events []histories.Event) []porcupine.Event {
 			if id, still := open[e.Process]; still {
 				delete(open, e.Process)
 				unknown = append(unknown, porcupine.Event{
-					ClientId: e.Process, Kind: porcupine.ReturnEvent, Id: id, Value: Return{Type: histories.Info},
+					ClientId: e.Process, Kind: porcupine.ReturnEvent, Id: id, Value: returnValue{Type: histories.Info},
 				})
 			}
 		}
@@ -99,7 +99,7 @@ func Events(events []histories.Event) []porcupine.Event {
 func Write(w io.Writer, events []histories.Event) error {
 	out := bufio.NewWriter(w)
 	before := "[\n"
-	for _, e := range Events(events) {
+	for _, e := range eventsOf(events) {
 		line, err := json.Marshal(e)
 		if err != nil {
 			return fmt.Errorf("write Porcupine's events: %w", err)

@@ -118,7 +118,8 @@ func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {
 		}
 	}
 	a.hello, a.arrived, a.barrier, a.peers = &h, arrived, barrier, h.Peers
-	a.partitions, a.clients = faultspec.Ability{Name: faultspec.Partitions, How: mechanism}, faultspec.Ability{Name: faultspec.Clients, How: mechanism}
+	a.partitions = faultspec.Ability{Name: faultspec.Partitions, How: mechanism}
+	a.clients = faultspec.Ability{Name: faultspec.Clients, How: mechanism}
 	if why, none := strings.CutPrefix(mechanism, "none: "); none {
 		a.partitions = faultspec.Ability{Name: faultspec.Partitions, Why: why}
 	}

@@ -84,11 +84,13 @@ func tableName(run, node string) string {
 
 // onStreams has the abilities on links, or why they are missing.
 var onStreams = map[string]faultspec.Ability{
-	faultspec.PacketDelay:   {How: "link proxies"},
-	faultspec.PacketRate:    {How: "link proxies"},
-	faultspec.PacketReset:   {How: "link proxies"},
-	faultspec.PacketLoss:    {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
-	faultspec.PacketCorrupt: {How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data"},
+	faultspec.PacketDelay: {How: "link proxies"},
+	faultspec.PacketRate:  {How: "link proxies"},
+	faultspec.PacketReset: {How: "link proxies"},
+	faultspec.PacketLoss:  {How: "link proxies: lost data of a stream arrives as late as after a retransmission by TCP"},
+	faultspec.PacketCorrupt: {
+		How: "link proxies: corrupted data of a stream fails its checksum, and arrives late like lost data",
+	},
 	faultspec.PacketDuplicate: {
 		Why:  "links transport streams, which have no duplicates: use a cluster of containers or hosts",
 		Lack: faultspec.ClusterLacks,
@@ -103,7 +105,8 @@ var onStreams = map[string]faultspec.Ability{
 func (p *packetTool) survey(context.Context) []faultspec.Ability {
 	var abilities []faultspec.Ability
 	for _, name := range []string{
-		faultspec.PacketDelay, faultspec.PacketLoss, faultspec.PacketDuplicate, faultspec.PacketReorder, faultspec.PacketCorrupt, faultspec.PacketRate, faultspec.PacketReset,
+		faultspec.PacketDelay, faultspec.PacketLoss, faultspec.PacketDuplicate, faultspec.PacketReorder,
+		faultspec.PacketCorrupt, faultspec.PacketRate, faultspec.PacketReset,
 		faultspec.PacketGarble,
 	} {
 		ability := faultspec.Ability{}

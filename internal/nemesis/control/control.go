@@ -405,7 +405,9 @@ func (c *Controller) Linked(ctx context.Context) (bool, error) {
 
 // Shape delays, drops or changes the packets of exactly these pairs, on all nodes in parallel. It returns what was
 // counted of each pair since the agents began. After an error some nodes may have made the change.
-func (c *Controller) Shape(ctx context.Context, pairs []faultspec.ShapedPair) (map[faultspec.Pair]faultspec.Count, error) {
+func (c *Controller) Shape(
+	ctx context.Context, pairs []faultspec.ShapedPair,
+) (map[faultspec.Pair]faultspec.Count, error) {
 	c.blocking.Lock()
 	defer c.blocking.Unlock()
 	var mu sync.Mutex

@@ -101,7 +101,9 @@ func (d *Degradation) mustHit(packets uint64) bool {
 
 // verifyShape sends probes until each pair has counted a hit, or enough packets that chance does not explain why none
 // was hit. Pairs that a partition cuts or another step holds are left out.
-func (n *Network) verifyShape(ctx context.Context, d Degradation, before map[faultspec.Pair]faultspec.Count) (string, error) {
+func (n *Network) verifyShape(
+	ctx context.Context, d Degradation, before map[faultspec.Pair]faultspec.Count,
+) (string, error) {
 	cut, shapes := n.cutPairs(), n.shapePairs()
 	pairs := slices.DeleteFunc(slices.Clone(d.Pairs), func(pair faultspec.Pair) bool {
 		return cut[pair] || holds(shapes[pair]) && !holds(d.Shape)

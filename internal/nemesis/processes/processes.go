@@ -1,8 +1,8 @@
 // Package processes ends, pauses and restarts the system's process on each node. Several steps of a schedule may do so
 // at the same time: a process stays down until the last step that killed it has ended, and paused likewise.
 //
-// A correct process may exit under some faults, such as a full disk. [Processes.AwaitExitOrServing] then makes the exit the
-// step's own, as if the step had killed the process, and [Processes.Restore] starts it again.
+// A correct process may exit under some faults, such as a full disk. [Processes.AwaitExitOrServing] then makes the exit
+// the step's own, as if the step had killed the process, and [Processes.Restore] starts it again.
 package processes
 
 import (

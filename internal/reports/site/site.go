@@ -1,5 +1,6 @@
 // Package site writes the web pages of "checker serve": the list of runs, a run, two runs side by side, trends over
-// nightly runs, a run in progress, and files by line. Package internal/commands/serve reads the data and serves the pages.
+// nightly runs, a run in progress, and files by line. Package internal/commands/serve reads the data and serves the
+// pages.
 //
 // The pages are complete without their script, which saves clicks and updates runs in progress. They have no inline
 // style or script, so that a policy can forbid both: text of a run could not act even if it became markup.

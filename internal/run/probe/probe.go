@@ -6,7 +6,7 @@
 //
 // A demand is something that a correct cluster must do, such as accepting a write after all faults are healed. A check
 // sends its [Requests], decides whether the demand was met, and records that with [Demands]. The function
-// checkers.Probes later turns each unmet demand in the history into a finding. If the harness could not find out, the
+// service.Probes later turns each unmet demand in the history into a finding. If the harness could not find out, the
 // error wraps [ErrUndecided], and the excuse of that error decides whether the run can still be valid.
 package probe
 

@@ -18,8 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Faults is a nemesis without goroutines, which acts only when it is called. Package internal/simulation/faults implements it.
-// All times are on the clock of the history.
+// Faults is a nemesis without goroutines, which acts only when it is called. Package internal/simulation/faults
+// implements it. All times are on the clock of the history.
 type Faults interface {
 	// Next returns when Run must be called next.
 	Next() (at time.Duration, more bool)

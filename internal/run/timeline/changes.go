@@ -54,11 +54,6 @@ func (c Change) Does() string { return c.Node + " " + c.deed.does }
 // Did returns the predicate of a sentence about the node in the past tense.
 func (c Change) Did() string { return c.deed.did }
 
-// DidAt is like [Change.Did], but adds the time.
-func (c Change) DidAt() string {
-	return strings.TrimSuffix(strings.TrimPrefix(c.Past().String(), c.Node+" "), ".")
-}
-
 // Past states the change with its time. A change of a member can take effect long after its request.
 func (c Change) Past() statement.Statement {
 	if c.Kind == MemberChange && c.Fault != nil && c.Fault.HasEffect {

@@ -109,7 +109,7 @@ func (t *Timeline) IsIsolated(node string, from, to time.Duration) bool {
 	return len(links) > 0 && t.LeavesMinority(links, node, from) && t.LeavesMinority(links, node, to)
 }
 
-// LeavesMinority is like [Isolates] for the voters at a time. A vote that is unsure counts in favour of the node.
+// LeavesMinority is like [isolates] for the voters at a time. A vote that is unsure counts in favour of the node.
 func (t *Timeline) LeavesMinority(cut []string, node string, at time.Duration) bool {
 	reached := reachedFrom(node, cut, t.Nodes)
 	if _, unsure := t.VotersAt(at); len(unsure) == len(t.Nodes) {
@@ -123,9 +123,9 @@ func (t *Timeline) Reaches(sender, receiver string, from, to time.Duration) bool
 	return !slices.Contains(t.cutDuring(from, to), sender+">"+receiver)
 }
 
-// Isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
+// isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
 // of the nodes, even through other nodes.
-func Isolates(cut, nodes []string, node string) bool {
+func isolates(cut, nodes []string, node string) bool {
 	return slices.Contains(nodes, node) && 2*len(reachedFrom(node, cut, nodes)) <= len(nodes)
 }
 

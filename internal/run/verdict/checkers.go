@@ -37,10 +37,10 @@ type Options struct {
 	Invariants *checkers.InvariantsEvidence
 
 	Traits                traits.Declared
-	AppliedTerms          bool                   // see [checkers.Invariants]
-	Documented            func(text string) bool // see [checkers.Errors]
-	LogPattern, LogIgnore *regexp.Regexp         // see [checkers.Logs]
-	LeaderLine, RoleLine  *regexp.Regexp         // see [checkers.Leaders]
+	AppliedTerms          bool                   // see [traces.Invariants]
+	Documented            func(text string) bool // see [operations.Errors]
+	LogPattern, LogIgnore *regexp.Regexp         // see [processes.Logs]
+	LeaderLine, RoleLine  *regexp.Regexp         // see [consensus.Leaders]
 	VoteLine, ApplyLine   *regexp.Regexp         // see [checkers.Votes] and [checkers.AppliedEntries]
 	JoinErrors            *regexp.Regexp         // see [checkers.Run]
 	RecoveryLimit         time.Duration
@@ -182,7 +182,7 @@ func (s stops) Check(context.Context, *checkers.Run) checkers.Result {
 	}
 }
 
-// injections checks that a fault took effect, if the schedule has any. It demands less than [checkers.Faults], because
+// injections checks that a fault took effect, if the schedule has any. It demands less than [coverage.Faults], because
 // a Go test tries many seeds, and a step that waits for an event does not begin in all of them.
 type injections struct{ planned int }
 

@@ -21,12 +21,6 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// Minimize returns the smallest case that it finds to fail like the first one. After an error, such as the end of ctx,
-// the case is the smallest so far.
-func Minimize(ctx context.Context, c minimize.Case, fails func(ctx context.Context, c minimize.Case) (bool, error)) (minimize.Case, error) {
-	return minimize.Minimize(ctx, c, fails)
-}
-
 // earlyRepetitions is how often a test is repeated only up to the time of its violation.
 const earlyRepetitions = 8
 

@@ -150,7 +150,7 @@ func (s *search) linkLatest(original string) {
 // minimize returns the smallest case that fails. c may end earlier than the first run.
 func (s *search) minimize(ctx context.Context, c minimize.Case) (minimize.Case, error) {
 	if len(s.suspects) == 0 {
-		return Minimize(ctx, c, s.fails)
+		return minimize.Minimize(ctx, c, s.fails)
 	}
 	inTime := lists.Map(s.suspects, func(steps []schedule.Step) []schedule.Step {
 		return minimize.Until(minimize.Case{Steps: steps, TimeLimit: s.result.Before.TimeLimit}, c.TimeLimit).Steps

@@ -14,7 +14,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/systems/web"
@@ -24,14 +23,9 @@ import (
 //go:embed starter.yaml
 var starter string
 
-// Starter returns a template for a system file. Its comments refer to the file as path.
-func Starter(path string) string { return gaps.WithExamples(MarkedStarter(path, "")) }
-
-// StarterWith is like [Starter], but has other keys in place of the requests of clients and for the status.
-func StarterWith(path, keys string) string { return gaps.WithExamples(MarkedStarter(path, keys)) }
-
-// MarkedStarter is like [StarterWith], or like [Starter] if keys is empty. Its invented values are gaps, so no run
-// accepts the file before its user has replaced them.
+// MarkedStarter returns a template for a system file, whose comments refer to the file as path. If keys is not empty,
+// it replaces the requests of clients and for the status. The invented values are gaps, so no run accepts the file
+// before its user has replaced them.
 func MarkedStarter(path, keys string) string {
 	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) { // it would end the comment
 		path = strconv.Quote(path)

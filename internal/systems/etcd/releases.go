@@ -43,8 +43,8 @@ func minorIn(text string) (int, error) {
 	return strconv.Atoi(part[1])
 }
 
-// IsAtLeast reports whether a version is known to belong to a minor release of etcd 3, or to a later one.
-func IsAtLeast(version string, minor int) bool {
+// isAtLeast reports whether a version is known to belong to a minor release of etcd 3, or to a later one.
+func isAtLeast(version string, minor int) bool {
 	own, err := minorIn(strings.TrimPrefix(releaseOf(version), "v"))
 	return err == nil && own >= minor
 }

@@ -28,7 +28,7 @@ var (
 // Vary returns the settings of the release, each with the values to test.
 func (o Options) Vary() map[string][]string {
 	all := maps.Clone(settings)
-	if o.Binary == "" && IsAtLeast(o.Version, 6) {
+	if o.Binary == "" && isAtLeast(o.Version, 6) {
 		maps.Copy(all, settingsSince36)
 	}
 	return all
@@ -45,7 +45,7 @@ func (o Options) FixedSettings() []string {
 
 // HasPreVote reports whether the release is known to be 3.5 or later, and no argument may turn its default off.
 func (o Options) HasPreVote() bool {
-	return o.Binary == "" && IsAtLeast(o.Version, 5) && !o.hasArgument("pre-vote")
+	return o.Binary == "" && isAtLeast(o.Version, 5) && !o.hasArgument("pre-vote")
 }
 
 func (o Options) hasArgument(part string) bool {

@@ -49,7 +49,7 @@ func New(ctx context.Context, options Options) (systems.System, error) {
 	}
 	path := options.Binary
 	if path == "" {
-		if path, err = release.Build(ctx, Source(options.Version)); err != nil {
+		if path, err = release.Build(ctx, source(options.Version)); err != nil {
 			return nil, err
 		}
 	}
@@ -57,8 +57,8 @@ func New(ctx context.Context, options Options) (systems.System, error) {
 	return command.New(ctx, spec)
 }
 
-// Source returns the source of a release; the default is [Release].
-func Source(version string) release.Source {
+// source returns the source of a release; the default is [Release].
+func source(version string) release.Source {
 	version = cmp.Or(version, Release)
 	return release.Source{Name: program, Module: module, Version: version, Package: module + "/cmd/rqlited", C: true}
 }

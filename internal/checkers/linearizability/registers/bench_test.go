@@ -60,7 +60,7 @@ func BenchmarkOrderAndReplay(b *testing.B) {
 	ops, _ := benchHistory(million, benchMixes[0].mix)
 	for b.Loop() {
 		order, _ := Order(ops)
-		if err := Replay(ops, order); err != nil {
+		if err := replay(ops, order); err != nil {
 			b.Fatal(err)
 		}
 	}

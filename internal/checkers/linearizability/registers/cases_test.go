@@ -98,7 +98,7 @@ func TestLinearizableHistoriesAreAccepted(t *testing.T) {
 		order, ok := Order(ops)
 		if verdict.Outcome != Linearizable || verdict.Core != nil || !ok || !bruteAccepts(ops) {
 			t.Errorf("%s: %+v, ordered: %v", sentence, verdict, ok)
-		} else if err := Replay(ops, order); err != nil {
+		} else if err := replay(ops, order); err != nil {
 			t.Errorf("%s: %v", sentence, err)
 		}
 	}
@@ -127,14 +127,14 @@ func TestAnUnknownKindIsNotDecided(t *testing.T) {
 	if verdict := Check(ops); verdict.Outcome != Undecided {
 		t.Errorf("%+v", verdict)
 	}
-	if Replay(ops, []int{0}) == nil {
+	if replay(ops, []int{0}) == nil {
 		t.Error("replayed")
 	}
 }
 
 func TestReplayAcceptsOnlyALegalOrderOfEverything(t *testing.T) {
 	ops := []Op{write(1, 1, 2), swap(1, 2, 3, 4), read(2, 3, 6), write(3, 5, Never), refuse(1, 7, 8), write(4, 7, Never)}
-	if err := Replay(ops, []int{0, 1, 2, 3, 4}); err != nil {
+	if err := replay(ops, []int{0, 1, 2, 3, 4}); err != nil {
 		t.Fatal(err)
 	}
 	for why, order := range map[string][]int{
@@ -147,7 +147,7 @@ func TestReplayAcceptsOnlyALegalOrderOfEverything(t *testing.T) {
 		"operation 2 at position 4 returned":               {0, 1, 3, 4, 2},
 		"operation 1 at position 0 (":                      {1, 0, 2, 4},
 	} {
-		err := Replay(ops, order)
+		err := replay(ops, order)
 		if why == "operation 4 at position 2 (" { // legal for the register, not for time
 			why = "returned at 6, before"
 		}
@@ -155,7 +155,7 @@ func TestReplayAcceptsOnlyALegalOrderOfEverything(t *testing.T) {
 			t.Errorf("%v: %v, should say %q", order, err, why)
 		}
 	}
-	if Replay([]Op{write(1, 1, 2), refuse(1, 3, 4)}, []int{0, 1}) == nil {
+	if replay([]Op{write(1, 1, 2), refuse(1, 3, 4)}, []int{0, 1}) == nil {
 		t.Error("a refused swap stands where it would have succeeded")
 	}
 }

@@ -62,7 +62,7 @@ func TestAStreamStopsWhereALongHistoryFirstBecomesImpossible(t *testing.T) {
 				t.Fatalf("history %d: no alarm, the check says %v", seed, verdict)
 			}
 			order, _ := Order(l.ops)
-			if err := Replay(l.ops, order); err != nil {
+			if err := replay(l.ops, order); err != nil {
 				t.Fatalf("history %d: %v", seed, err)
 			}
 		}
@@ -107,7 +107,7 @@ func TestALongCorrectHistoryWithRefusedSwapsIsDecided(t *testing.T) {
 				l.add(source.next(), int64(event))
 			}
 			order, _ := Order(l.ops)
-			if err := Replay(l.ops, order); err != nil {
+			if err := replay(l.ops, order); err != nil {
 				t.Errorf("%+v, %d clients: %v: %v", m, clients, Check(l.ops).Outcome, err)
 			}
 		}

@@ -43,7 +43,7 @@ func (h *history) rearrange(chains []zone, stuck []int32) (order []int, still []
 			break
 		}
 		if order, stuck = h.insertRefused(h.layOut(a.chains)); len(stuck) == 0 {
-			if Replay(h.ops, order) == nil {
+			if replay(h.ops, order) == nil {
 				return order, nil
 			}
 			stuck = h.refused

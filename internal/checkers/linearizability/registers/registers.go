@@ -7,12 +7,12 @@
 // (Gibbons and Korach, SIAM J. Comput. 26(4), 1997, call these times zones; the proofs are in the
 // comments of the code).
 //
-// Use [Check] for a complete history, [Order] for a linearization and [Replay] to verify one
+// Use [Check] for a complete history, [Order] for a linearization and [replay] to verify one
 // independently. A [Stream] decides a history while it grows. All support reads, writes,
 // compare-and-swaps, refused ones, indeterminate operations and reads that may be stale.
 //
 // Guarantees. Linearizable and Violation are proved verdicts: for the first there is an order that
-// Replay accepts, for the second a core of a few operations that have no linearization, whatever else
+// replay accepts, for the second a core of a few operations that have no linearization, whatever else
 // happened (except for [Unreplaced], which needs the whole history). A history to which the method does
 // not apply is Ambiguous (values repeat) or Undecided (refused swaps need a search), never guessed.
 // Check takes O(n log n) time, and O(n) if the operations are nearly in the order of time; if refused

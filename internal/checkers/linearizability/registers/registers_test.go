@@ -27,7 +27,7 @@ func judge(ops []Op, verdict Verdict, legal bool) error {
 		if !legal {
 			return fmt.Errorf("called linearizable, is not")
 		}
-		return Replay(ops, order)
+		return replay(ops, order)
 	case Violation:
 		if legal {
 			return fmt.Errorf("called a violation (%v), is none", verdict.Reason)

@@ -5,12 +5,12 @@ import (
 	"math"
 )
 
-// Replay verifies in O(n) that order, indices of ops, is a legal order of the whole history, by the
+// replay verifies in O(n) that order, indices of ops, is a legal order of the whole history, by the
 // definition alone: each operation is legal for a register, none comes after one that was called after
 // it returned, and every operation with a known outcome is present. Indeterminate operations are
-// optional. The error names the illegal operation. Replay shares no code with the functions that find
+// optional. The error names the illegal operation. replay shares no code with the functions that find
 // orders.
-func Replay(ops []Op, order []int) error {
+func replay(ops []Op, order []int) error {
 	present := make([]bool, len(ops))
 	register, latest := Nothing, int64(math.MinInt64)
 	for position, i := range order {

@@ -173,7 +173,8 @@ func (f *openFile) Read(ctx context.Context, buffer []byte, off int64) (fuse.Rea
 // file longer a change of its size, and the rest changes nothing that could be lost.
 func (f *openFile) Allocate(ctx context.Context, off, size uint64, mode uint32) syscall.Errno {
 	l := f.n.l
-	if v := l.rules.meet(ctx, diskrules.Operation{On: faultspec.OnWrite, File: f.n.below(), Size: int64(size)}); v.Errno != 0 {
+	write := diskrules.Operation{On: faultspec.OnWrite, File: f.n.below(), Size: int64(size)}
+	if v := l.rules.meet(ctx, write); v.Errno != 0 {
 		return v.Errno
 	}
 	_, before, err := inodeOf(f.fd)

@@ -1,6 +1,6 @@
 // Package states records the state that each node has applied, once all nodes have reached the same change.
 //
-// The checker checkers.Agreement compares the recorded states. That catches a replica that has diverged although no
+// The checker consensus.Agreement compares the recorded states. That catches a replica that has diverged although no
 // client reads from it, for example after it has restored a damaged snapshot. A node that is still catching up must not
 // be accused, so the check keeps asking while the nodes are at different changes.
 package states
