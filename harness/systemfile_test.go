@@ -39,7 +39,7 @@ func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
 func TestAFileWhoseNodesAllNeverLeadGetsAWarning(t *testing.T) {
 	plan := DefaultPlan()
 	plan.SystemFile = filepath.Join(t.TempDir(), "mine.yaml")
-	text := command.Starter(plan.SystemFile) + "never-lead: [n1, n2, n3]\n"
+	text := gaps.WithExamples(command.MarkedStarter(plan.SystemFile, "")) + "never-lead: [n1, n2, n3]\n"
 	if err := os.WriteFile(plan.SystemFile, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
