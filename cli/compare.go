@@ -79,7 +79,6 @@ func completeComparison(cmd *cobra.Command, systems []string, o *compare.Options
 		return err
 	}
 	o.Plan = plan
-	o.IsSet = from.set.HasNamed
 	o.Command = rerunCommand(cmd, systems, "seed", "json")
 	o.Systems = systems
 	first := cmp.Or(plan.SystemFile, plan.System)

@@ -74,10 +74,9 @@ type planField struct {
 }
 
 func planFields(plan harness.Plan) []planField {
-	v := reflect.ValueOf(plan)
-	fields := make([]planField, 0, v.NumField())
-	for i := range v.NumField() {
-		fields = append(fields, planField{plankey.OfField(v.Type().Field(i)), v.Field(i).Interface()})
+	var fields []planField
+	for key, value := range plankey.Values(&plan) {
+		fields = append(fields, planField{key, value.Interface()})
 	}
 	return fields
 }
@@ -85,15 +84,9 @@ func planFields(plan harness.Plan) []planField {
 // resolve returns a valid plan. Flags override environment variables, which override the
 // configuration file, which overrides the defaults.
 func resolve(cmd *cobra.Command) (harness.Plan, error) {
-	plan, _, err := resolveWithKeys(cmd)
-	return plan, err
-}
-
-// resolveWithKeys is like resolve, and also returns the keys that the user has set.
-func resolveWithKeys(cmd *cobra.Command) (harness.Plan, plankey.Set, error) {
 	plan, from, err := configure(cmd)
 	if err != nil {
-		return harness.Plan{}, nil, err
+		return harness.Plan{}, err
 	}
 	isForMaelstrom := cmd.Root().Annotations[forMaelstrom] != "" && cmd.Name() != "explore" // which Maelstrom lacks
 	namesFaults := from.set[plankey.Nemesis] || plan.Schedule != "" || plan.UpgradeTo != ""
@@ -105,7 +98,7 @@ func resolveWithKeys(cmd *cobra.Command) (harness.Plan, plankey.Set, error) {
 		}
 	}
 	if err := plan.Validate(); err != nil {
-		return harness.Plan{}, nil, from.withOrigin(err)
+		return harness.Plan{}, from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)
 	// A file may be a saved plan, which lists the default faults although nobody has asked for them.
@@ -114,9 +107,9 @@ func resolveWithKeys(cmd *cobra.Command) (harness.Plan, plankey.Set, error) {
 	}
 	startsNodesHere := !cmd.Flags().Lookup(plankey.Cluster.Name).Hidden && cmd.Name() != "config" && !hasWorkers(cmd)
 	if startsNodesHere {
-		return plan, from.set, checkPlatform(cmd, plan.Cluster)
+		return plan, checkPlatform(cmd, plan.Cluster)
 	}
-	return plan, from.set, nil
+	return plan, nil
 }
 
 // printWarnings prints the warnings about a plan, unless the parent of this process has done so.
@@ -183,6 +176,7 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	if err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
 	}
+	plan = plan.WithGiven(from.set)
 	paths := map[*plankey.Key]*string{plankey.Schedule: &plan.Schedule, plankey.SystemFile: &plan.SystemFile}
 	for key, path := range paths {
 		if dir := from.dir(key); dir != "" && *path != "" && !filepath.IsAbs(*path) {
@@ -426,15 +420,13 @@ func unknown(message, name string, known []string) error {
 // rejected like the flag, instead of being 30 nanoseconds.
 func decode(v *viper.Viper) (harness.Plan, error) {
 	plan := harness.DefaultPlan()
-	target := reflect.ValueOf(&plan).Elem()
-	for i := range target.NumField() {
-		key := plankey.OfField(target.Type().Field(i)).Name
-		if target.Field(i).Kind() == reflect.Pointer && !v.IsSet(key) {
+	for key, field := range plankey.Values(&plan) {
+		if field.Kind() == reflect.Pointer && !v.IsSet(key.Name) {
 			continue // The default differs from every value that the flag can have.
 		}
-		raw := v.Get(key)
-		if err := parse(raw, target.Field(i).Addr().Interface()); err != nil {
-			return plan, harness.InvalidValue(key, raw, wanted(target.Field(i).Interface()))
+		raw := v.Get(key.Name)
+		if err := parse(raw, field.Addr().Interface()); err != nil {
+			return plan, harness.InvalidValue(key.Name, raw, wanted(field.Interface()))
 		}
 	}
 	return plan, nil

@@ -175,9 +175,8 @@ func completeExploration(cmd *cobra.Command, workers *workerOptions, o *search.O
 	o.Near = o.Tests > 0
 	o.TriesAllRules = !cmd.Flags().Changed("budget")
 	o.Shard, o.Shards = shard.Nth, shard.Of
-	plan, set, err := resolveWithKeys(cmd)
+	plan, err := resolve(cmd)
 	o.Plan = plan
-	o.IsSet = set.HasNamed
 	return err
 }
 

@@ -64,7 +64,7 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 		return nil, from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)
-	return nightly.Searches(plan, from.set.HasNamed), nil
+	return nightly.Searches(plan), nil
 }
 
 // searchArguments returns the words that a command line needs to repeat the searches of a night. They appear in all

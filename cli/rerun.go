@@ -92,7 +92,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. The bug may still be there, so up to %d variants with other seeds and times "+
 		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.Count, r.plan.Seed)
 	options := search.Options{
-		Plan: r.plan, IsSet: func(string) bool { return true }, Near: true, Tests: wanted.Count, Budget: wanted.Budget,
+		Plan: r.plan.WithGiven(plankey.Set{}.With(plankey.All...)), Near: true, Tests: wanted.Count, Budget: wanted.Budget,
 	}
 	setProgress(r.cmd, &options)
 	search, err := search.Run(ctx, options)

@@ -96,9 +96,8 @@ func completeRules(cmd *cobra.Command, o *search.Options) error {
 	if err := validateParallel(o.Parallel); err != nil {
 		return err
 	}
-	plan, set, err := resolveWithKeys(cmd)
+	plan, err := resolve(cmd)
 	o.Plan = plan
-	o.IsSet = set.HasNamed
 	return err
 }
 

@@ -54,12 +54,12 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
   checker run --config runs/latest/plan.yaml`,
 		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true", staggersFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			plan, set, err := resolveWithKeys(cmd)
+			plan, err := resolve(cmd)
 			if err != nil {
 				return err
 			}
 			// Every saved plan has the number of its clients, so one of an earlier release keeps its meaning.
-			if !set[plankey.ExtraClients] {
+			if set := plan.Given(); !set[plankey.ExtraClients] {
 				plan.ExtraClients = !set[plankey.Concurrency]
 			}
 			to, err := webhook(cmd)

@@ -122,11 +122,12 @@ func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.St
 	if f.seeds == 0 {
 		return harness.InvalidValue("seeds", f.seeds, "1 or more")
 	}
-	plan, set, err := resolveWithKeys(cmd)
+	plan, err := resolve(cmd)
 	if err != nil {
 		return err
 	}
-	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: set.HasNamed, Cover: true}
+	isSet := func(key string) bool { return plan.Given()[plankey.Named(key)] }
+	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: isSet, Cover: true}
 	if f.seeds == 1 && !wantsJSON(cmd) && f.workers.count == 0 && f.workers.shard == "" {
 		return simulateOne(cmd, all, status)
 	}

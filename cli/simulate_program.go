@@ -63,7 +63,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	}
 	printWarnings(cmd, &plan)
 	o := search.Options{
-		Plan: plan, IsSet: from.set.HasNamed, Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
+		Plan: plan, Shard: shard.Nth, Shards: shard.Of, Budget: f.budget, Shrink: f.shrink,
 		Parallel: f.parallel, Collect: f.collect, Base: f.base, TriesAllRules: !hasFlag("budget"),
 	}
 	switch {

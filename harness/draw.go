@@ -115,13 +115,13 @@ func (p *resolvedPlan) drawnSettings() (drawn []explore.Setting) {
 const minDrawnOK = 5
 
 // Draw returns the test of a seed: the plan with drawn values for the keys that the user has not set, and its faults.
-// The schedule has no steps if the plan itself determines the faults. A nil isSet means that no key is set.
-func (p Plan) Draw(seed uint64, s explore.System, isSet func(key string) bool) (Plan, schedule.Schedule) {
+// The schedule has no steps if the plan itself determines the faults.
+func (p Plan) Draw(seed uint64, s explore.System, set plankey.Set) (Plan, schedule.Schedule) {
 	resolved, err := p.resolve()
 	if err != nil {
 		return p, schedule.Schedule{} // its run reports the error
 	}
-	return resolved.draw(seed, s, plankey.SetOf(isSet))
+	return resolved.draw(seed, s, set)
 }
 
 // quorumPromises returns what the faults of a drawn test may demand of a quorum. If the user has turned overtime off,

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 )
 
@@ -60,7 +61,7 @@ func TestASearchDrawsTheWatchesAndDeletesThatASystemHas(t *testing.T) {
 		}
 		var watches, deletes bool
 		for seed := range uint64(20) {
-			drawn, _ := plan.Draw(seed, space, func(key string) bool { return slices.Contains(c.set, key) })
+			drawn, _ := plan.Draw(seed, space, plankey.SetOf(func(key string) bool { return slices.Contains(c.set, key) }))
 			watches = watches || drawn.Workload == "watch"
 			deletes = deletes || drawn.Deletes
 		}

@@ -90,11 +90,13 @@ type Plan struct {
 	NemesisInterval time.Duration `yaml:"nemesis-interval"`
 	NemesisOverlap  int           `yaml:"nemesis-overlap"`
 	Swarm           bool          `yaml:"swarm"`
-	OptionalFaults  []string      `yaml:"optional-faults,omitempty"` // entries of Nemesis that a run may leave out
-	OutageLimit     time.Duration `yaml:"outage-limit"`
-	Schedule        string        `yaml:"schedule"`
-	UpgradeTo       string        `yaml:"upgrade-to"`
-	StrictNames     bool          `yaml:"strict-names"`
+	// OptionalFaults has the entries of Nemesis that a run may leave out, or "none". If it is empty, a run may leave out
+	// the default faults, unless Nemesis has other ones.
+	OptionalFaults []string      `yaml:"optional-faults,omitempty"`
+	OutageLimit    time.Duration `yaml:"outage-limit"`
+	Schedule       string        `yaml:"schedule"`
+	UpgradeTo      string        `yaml:"upgrade-to"`
+	StrictNames    bool          `yaml:"strict-names"`
 	// Stagger lets each entry of Nemesis happen alone before the entries overlap.
 	Stagger bool `yaml:"stagger,omitempty"`
 
@@ -118,6 +120,12 @@ type Plan struct {
 	// RequireComplete is nil by default, and a run whose check is incomplete is then unknown. If it is false, such a run
 	// is valid. If it is true, such a run is unknown, and Porcupine also confirms every register instead of a sample.
 	RequireComplete *bool `yaml:"require-complete"`
+
+	// given has the keys that the user has set, or is nil if nobody has recorded them. It is never changed, because the
+	// copies of a plan share it.
+	given plankey.Set
+	// file is the system file as [Plan.ResolveSystem] has read it, or nil. It counts only while SystemFile has its path.
+	file *parsedFile
 }
 
 // DefaultPlan is the plan of `checker run` without flags: five reference nodes on loopback, the register
@@ -152,19 +160,20 @@ func DefaultPlan() Plan {
 
 // ResolveSystem lets System be the path of a system file, which is relative to dir. It moves such a path to SystemFile,
 // and sets System to "command". A path ends in .yaml, .yml or .json, or has a directory.
-// The ready-limit of the system file replaces the default one.
+//
+// It then reads the system file, whose ready-limit replaces the default one. The plan and its copies keep that file, so
+// all tests of a search use the same text.
 func (p *Plan) ResolveSystem(dir string) {
-	defer p.takeReadyLimit()
-	path := p.System
-	if !isSystemFile(path) {
-		return
+	if path := p.System; isSystemFile(path) {
+		if dir != "" && !filepath.IsAbs(path) {
+			path = filepath.Join(dir, path)
+		}
+		if p.SystemFile == "" || p.SystemFile == path { // Validate rejects two different files
+			p.System, p.SystemFile = plankey.SystemOfFile, path
+		}
 	}
-	if dir != "" && !filepath.IsAbs(path) {
-		path = filepath.Join(dir, path)
-	}
-	if p.SystemFile == "" || p.SystemFile == path { // Validate rejects two different files
-		p.System, p.SystemFile = plankey.SystemOfFile, path
-	}
+	p.KeepSystemFile()
+	p.takeReadyLimit()
 }
 
 func isSystemFile(system string) bool {

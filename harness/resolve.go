@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -29,7 +28,7 @@ type resolvedSystem struct {
 	System
 	// title is the name without the release.
 	title string
-	// file is the system file. It is empty, and not nil, if the plan has none. The cache of files shares it.
+	// file is the system file. It is empty, and not nil, if the plan has none.
 	file *command.Spec
 	// settings has the values to test for each setting, the default first.
 	settings map[string][]string
@@ -47,9 +46,10 @@ func (p Plan) resolve() (resolved *resolvedPlan, err error) {
 			fmt.Sprintf("1 to %d Raft groups, or 0 for the system's default", maxGroups))
 	}
 	p.LocateWorkingCopy("")
+	p.KeepSystemFile()
 	s := &resolvedSystem{System: systemsByName.get(p.System), title: p.System, file: new(command.Spec)}
 	if p.SystemFile != "" || p.System == plankey.SystemOfFile {
-		s.file, err = p.readSystemFile()
+		s.file, err = p.adaptSystemFile()
 		if err != nil {
 			return nil, err
 		}
@@ -90,22 +90,57 @@ func (p *resolvedPlan) systemName() string {
 	return p.system.title
 }
 
-// readSystemFile returns the system file with the nodes, the groups and the settings of the plan.
-func (p *Plan) readSystemFile() (*command.Spec, error) {
-	if !p.hasSystemFile() {
-		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
-	}
-	variant := fmt.Sprintf("%d groups, %d nodes, %q", p.Groups, p.Nodes, p.Settings)
-	return cachedFile(p.SystemFile, variant, p.adaptSystemFile)
+// parsedFile is a parsed system file, before the values of a plan are applied to it.
+type parsedFile struct {
+	path string
+	spec *command.Spec
+	// err says why the file could not be read. The spec is then empty, and not nil.
+	err error
+	// adoptSecrets lets this process know the secrets in the file. Only its first call has an effect.
+	adoptSecrets func() error
 }
 
-// adaptSystemFile returns a copy of the system file with the settings of the plan, which it tries with its nodes.
-func (p *Plan) adaptSystemFile() (*command.Spec, error) {
-	shared, err := loadSystemFile(p.SystemFile, p.Groups)
-	if err != nil {
-		return nil, err
+// KeepSystemFile reads the plan's system file unless the plan has it already, so that its copies need not read it
+// again. [Plan.Validate] reports an error.
+func (p *Plan) KeepSystemFile() { p.file = p.systemFile() }
+
+// systemFile returns the file that the plan has kept, or else reads it.
+func (p *Plan) systemFile() *parsedFile {
+	if p.file != nil && p.file.path == p.SystemFile {
+		return p.file
 	}
-	spec := new(*shared)
+	if !p.hasSystemFile() {
+		return nil
+	}
+	f := &parsedFile{path: p.SystemFile, spec: new(command.Spec)}
+	f.adoptSecrets = sync.OnceValue(func() error { return adoptSecretsOf(f.spec) })
+	spec, err := command.Load(f.path)
+	if err != nil {
+		f.err = &UsageError{"system-file", f.path, err.Error()}
+		return f
+	}
+	relocateCopy(spec, filepath.Dir(f.path))
+	f.spec = spec
+	return f
+}
+
+// adaptSystemFile returns a copy of the system file with the groups and the settings of the plan, which it tries with
+// the plan's nodes.
+func (p *Plan) adaptSystemFile() (spec *command.Spec, err error) {
+	file := p.systemFile()
+	if file == nil {
+		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
+	}
+	if file.err != nil {
+		return nil, file.err
+	}
+	spec = new(*file.spec)
+	if p.Groups > 0 && p.Groups <= spec.MaxGroups { // validateGroups rejects any other number
+		spec, err = spec.WithGroups(p.Groups)
+		if err != nil {
+			return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d groups: %v", p.Groups, err)}
+		}
+	}
 	if err := spec.Set(p.Settings); err != nil {
 		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
 	}
@@ -115,62 +150,11 @@ func (p *Plan) adaptSystemFile() (*command.Spec, error) {
 	return spec, nil
 }
 
-// loadSystemFile returns a system file with a number of groups, or with its own for 0. The caller must not change it.
-func loadSystemFile(path string, groups int) (*command.Spec, error) {
-	return cachedFile(path, fmt.Sprintf("%d groups", groups), func() (*command.Spec, error) {
-		spec, err := command.Load(path)
-		if err != nil {
-			return nil, &UsageError{"system-file", path, err.Error()}
-		}
-		relocateCopy(spec, filepath.Dir(path))
-		if groups > 0 && groups <= spec.MaxGroups { // validateGroups rejects any other number
-			if err := spec.SetGroups(groups); err != nil {
-				return nil, &UsageError{"system-file", path, fmt.Sprintf("with %d groups: %v", groups, err)}
-			}
-		}
-		return spec, nil
-	})
-}
-
-// parsedFiles has the system files that were read last. A search draws, validates and runs each test through three
-// exported functions, and parsing the file in each of them would take a good part of a simulation's time.
-var parsedFiles = struct {
-	sync.Mutex
-	byKey map[string]*command.Spec
-}{byKey: make(map[string]*command.Spec)}
-
-const maxCachedFiles = 64
-
-// cachedFile returns the result of parse, or an earlier one for the same variant of a file that has not changed.
-func cachedFile(path, variant string, parse func() (*command.Spec, error)) (*command.Spec, error) {
-	text, _ := yamlfile.Read(path) // parse reports an error
-	absolute, _ := filepath.Abs(path)
-	key := fmt.Sprintf("%q %q %s", absolute, variant, text)
-	parsedFiles.Lock()
-	spec := parsedFiles.byKey[key]
-	parsedFiles.Unlock()
-	if spec != nil {
-		return spec, nil
-	}
-	spec, err := parse()
-	if err != nil {
-		return nil, err
-	}
-	parsedFiles.Lock()
-	defer parsedFiles.Unlock()
-	if len(parsedFiles.byKey) >= maxCachedFiles {
-		clear(parsedFiles.byKey)
-	}
-	parsedFiles.byKey[key] = spec
-	return spec, nil
-}
-
 // fileDefaults returns the system file as the source of a plan's defaults, which are needed before the plan is complete
 // enough to be resolved. A file that cannot be read changes no default, and [Plan.Validate] reports it.
 func (p *Plan) fileDefaults() *command.Spec {
-	spec, err := loadSystemFile(p.SystemFile, 0)
-	if err != nil {
-		return new(command.Spec)
+	if file := p.systemFile(); file != nil {
+		return file.spec
 	}
-	return spec
+	return new(command.Spec)
 }

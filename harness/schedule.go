@@ -123,11 +123,11 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 	return strings.Join(names, ", ") + "; checker doctor gives the reasons"
 }
 
-// RequireFaults makes a run demand each entry of Nemesis, also if these are the default ones. A run may leave out
-// default faults, and it recognizes them by their list, so the method changes the order.
+// RequireFaults makes a run demand each entry of Nemesis that is not in OptionalFaults, also if these are the default
+// faults.
 func (p *Plan) RequireFaults() {
-	if p.hasDefaultFaults() {
-		p.Nemesis = slices.Sorted(slices.Values(p.Nemesis))
+	if p.hasDefaultFaults() && len(p.OptionalFaults) == 0 {
+		p.OptionalFaults = []string{"none"}
 	}
 }
 
@@ -140,7 +140,7 @@ func (p *Plan) circumstances(works func(schedule.Fault, schedule.Params) bool) s
 	c := schedule.Circumstances{
 		Nodes: p.nodeNames(), TimeLimit: p.TimeLimit, Works: works, Optional: p.OptionalFaults, Stagger: p.Stagger,
 	}
-	if p.hasDefaultFaults() {
+	if p.hasDefaultFaults() && len(p.OptionalFaults) == 0 {
 		c.Optional = p.Nemesis
 	}
 	return c

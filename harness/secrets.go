@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
@@ -62,8 +61,8 @@ func (p *resolvedPlan) resolveSecrets() error {
 // values of these references, and of those that a run saves in its copy of the system file.
 func (p *Plan) ReferToSecrets() error {
 	mask.LearnEnvironment()
-	if p.hasSystemFile() {
-		if err := adoptSecretsOf(p.fileDefaults()); err != nil {
+	if file := p.systemFile(); file != nil {
+		if err := file.adoptSecrets(); err != nil {
 			return fmt.Errorf("%s: %w", p.SystemFile, err)
 		}
 	}
@@ -78,13 +77,7 @@ func (p *Plan) ReferToSecrets() error {
 	return yaml.Unmarshal(referring, p)
 }
 
-// lastAdopted is the system file that was searched last. A search has the same one for each of its tests.
-var lastAdopted atomic.Pointer[command.Spec]
-
 func adoptSecretsOf(spec *command.Spec) error {
-	if lastAdopted.Load() == spec {
-		return nil
-	}
 	// The install command may not have written the templates yet. The system reads them again, and reports their errors.
 	templates, _ := spec.TemplateTexts()
 	for _, template := range templates {
@@ -94,11 +87,8 @@ func adoptSecretsOf(spec *command.Spec) error {
 	if err != nil {
 		return err
 	}
-	if _, err := mask.Refer(text); err != nil {
-		return err
-	}
-	lastAdopted.Store(spec)
-	return nil
+	_, err = mask.Refer(text)
+	return err
 }
 
 // checkSecretsOf rejects a schedule whose triggers spell out a secret, because a run saves them as they are.

@@ -103,7 +103,7 @@ func drawSimulation(plan Plan, space explore.System, set plankey.Set) (*Simulati
 		plan.RecoveryLimit = drawnRecoveryLimit
 	}
 	space.Checksums = slices.Contains(plan.ProbeFaults, faultspec.ProbeLimits)
-	plan, faults := plan.Draw(plan.Seed, space, set.HasNamed)
+	plan, faults := plan.Draw(plan.Seed, space, set)
 	plan.ProbeEachNode, plan.StrictNames = false, false // only real runs use them
 	nemesis := plan.Nemesis
 	if len(faults.Steps) > 0 {

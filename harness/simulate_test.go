@@ -299,7 +299,7 @@ func TestDrawnPlansAreValidAndKeepWhatIsSet(t *testing.T) {
 			t.Fatal(err)
 		}
 		for seed := range uint64(10) {
-			drawn, _ := plan.Draw(seed+1, space, func(key string) bool { return key == "concurrency" || key == "idle" })
+			drawn, _ := plan.Draw(seed+1, space, plankey.Set{plankey.Concurrency: true, plankey.Idle: true})
 			drawn.Nemesis = []string{"none"}
 			settings := strings.Join(drawn.Settings, " ")
 			if err := drawn.Validate(); err != nil || drawn.Concurrency != 3 || drawn.Idle != 0 || settings == "" ||

@@ -92,7 +92,7 @@ client:
 		if err := os.WriteFile(plan.SystemFile, []byte(withChanges+reads), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := loadSystemFile(plan.SystemFile, 0); err != nil {
+		if err := plan.systemFile().err; err != nil {
 			t.Fatal(err)
 		}
 		faults, final := plan.randomFaults(), plan.finalUpgrade()

@@ -46,11 +46,11 @@ func CheckRuleNames(names []string) error {
 // stands for a search with drawn tests.
 func runRules(ctx context.Context, o Options, selected []rules.Rule) (*reports.Exploration, error) {
 	// The keys that the scripts choose themselves no longer count as fixed by the user.
-	set := o.userSet()
+	set := o.Plan.Given()
 	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
 		return key == plankey.Nodes || key.Is(plankey.ExcludesScripts)
 	})
-	o.IsSet = set.HasNamed
+	o.Plan = o.Plan.WithGiven(set)
 	o.Plan.Nemesis = harness.DefaultPlan().Nemesis
 	o.Plan.Workload = o.Plan.DefaultWorkload()
 	o.Plan.Schedule = ""

@@ -48,11 +48,9 @@ import (
 
 // Options configure a search.
 type Options struct {
-	// Plan names the system and the cluster. The seeds of all tests follow from its seed.
+	// Plan names the system and the cluster. The seeds of all tests follow from its seed, and all tests keep the
+	// values that the user has given.
 	Plan harness.Plan
-	// IsSet reports whether the user has fixed a key of the plan for all tests. If it is nil, the keys that differ from
-	// their defaults count as fixed.
-	IsSet func(key string) bool
 
 	// Budget is the time for the calibration and the tests. Building the system does not count.
 	Budget time.Duration
@@ -283,7 +281,8 @@ const judgedPerProcessor = 4
 
 // newSearch returns a search for the plan of the options. It chooses a seed if the plan has none, and builds nothing.
 func newSearch(o Options) *search {
-	set := o.userSet()
+	o.Plan.KeepSystemFile()
+	set := o.Plan.Given()
 	if o.Plan.SystemReadyLimit() > 0 {
 		// The calibration must not replace a limit of the system file.
 		set = set.With(plankey.ReadyLimit)
@@ -435,14 +434,6 @@ func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
 		return workcopy.HeadOf(ctx, source)
 	}
 	return workcopy.Head{}
-}
-
-// userSet returns the keys that the caller has set.
-func (o *Options) userSet() plankey.Set {
-	if o.IsSet == nil {
-		return subject.ChangedKeys(o.Plan)
-	}
-	return plankey.SetOf(o.IsSet)
 }
 
 // describeLimit describes when the search ends at the latest.

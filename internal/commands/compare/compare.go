@@ -37,9 +37,6 @@ type Options struct {
 	Workloads []string
 	// Rules has the names of the rules and topics whose scripts run too, or [AllRules].
 	Rules []string
-	// IsSet reports whether the user has set a key of the plan, which the scripts of the rules then keep. If it is nil,
-	// each key that differs from its default is set.
-	IsSet func(key string) bool
 }
 
 // comparer holds the state of a comparison in progress.
@@ -212,7 +209,7 @@ func versionOf(plan harness.Plan, report *reports.Run) string {
 // rules. An error costs only the cells of that system, because the tests of the others are still worth having.
 func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64) {
 	system := &c.result.Systems[i]
-	options := search.Options{Plan: c.plans[i], IsSet: c.IsSet, Out: c.out}
+	options := search.Options{Plan: c.plans[i], Out: c.out}
 	options.Plan.Seed = seed
 	// The user's time limit is for the workloads, and may be too short for the faults of the scripts.
 	options.Plan.TimeLimit = harness.DefaultPlan().TimeLimit

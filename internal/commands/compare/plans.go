@@ -87,7 +87,7 @@ func (o Options) planOf(system string) harness.Plan {
 // shareCluster gives all systems the kind of cluster that one of them needs, unless the user has chosen one.
 func (o Options) shareCluster(plans []harness.Plan) {
 	usual := harness.DefaultPlan().Cluster
-	if o.Plan.Cluster != usual || o.IsSet != nil && o.IsSet(plankey.Cluster.Name) {
+	if o.Plan.Cluster != usual || o.Plan.Given()[plankey.Cluster] {
 		return
 	}
 	at := slices.IndexFunc(plans, func(plan harness.Plan) bool { return plan.DefaultCluster() != usual })

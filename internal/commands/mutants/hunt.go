@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/search/subject"
 )
 
 // Hunt is the result of searching for one mutant.
@@ -50,7 +49,7 @@ func (m *Mutant) search(ctx context.Context, e search.Options) (hunt.Found, erro
 		if m.needsLimits() {
 			e.Plan.ProbeFaults = []string{faultspec.ProbeLimits}
 		}
-		e.IsSet = subject.ChangedKeys(e.Plan).With(plankey.Workload, plankey.Nemesis).HasNamed
+		e.Plan = e.Plan.WithGiven(e.Plan.Given().With(plankey.Workload, plankey.Nemesis))
 	}
 	e.Plan.Name = "mutant-" + m.Name
 	return hunt.Blind(ctx, e)

@@ -50,7 +50,7 @@ func keysOfSearch(set plankey.Set) []string {
 	fixed := set.With(searchKeys...)
 	// The budget is the only time limit: a test of the usual length would take most of it.
 	fixed[plankey.TimeLimit] = false
-	return lists.Filter(plankey.Names(plankey.All...), fixed.HasNamed)
+	return plankey.Names(lists.Filter(plankey.All, func(key *plankey.Key) bool { return fixed[key] })...)
 }
 
 // explore runs a test that is a search until end, and examines its failures until overtime at the latest.

@@ -16,15 +16,14 @@ import (
 
 // searchedSystem is the only system of a matrix that [Searches] has made.
 type searchedSystem struct {
-	plan  harness.Plan
-	isSet func(key string) bool
+	plan harness.Plan
 }
 
 // Searches returns a matrix whose whole budget goes to searches of one system: with real processes, and in virtual time
-// if the system can run there. They vary all keys of the plan, which must be valid, except those that isSet reports.
-func Searches(plan harness.Plan, isSet func(key string) bool) *Matrix {
+// if the system can run there. They vary all keys of the plan, which must be valid, except those that the user has set.
+func Searches(plan harness.Plan) *Matrix {
 	m := newMatrix("--search")
-	m.searched = &searchedSystem{plan, isSet}
+	m.searched = &searchedSystem{plan}
 	return m
 }
 
@@ -34,7 +33,7 @@ const minSupervisedBudget = 10 * time.Minute
 
 // tests returns the searches, which share a budget.
 func (s *searchedSystem) tests(budget time.Duration) []Test {
-	set := plankey.SetOf(s.isSet)
+	set := s.plan.Given()
 	tests := []Test{searchOf(s.plan, set)}
 
 	if simulated, err := s.virtualPlan(); err == nil && s.plan.Cluster != virtual.Cluster {

@@ -24,7 +24,7 @@ func (b *buggy) nightWithoutPackage() *reports.Night {
 	b.must(err)
 	b.must(os.WriteFile(plan.System, []byte(strings.Replace(string(text), "\npackage:", "\n#", 1)), 0o644))
 	plan.ResolveSystem("")
-	matrix := Searches(plan, func(string) bool { return false })
+	matrix := Searches(plan.WithGiven(nil))
 	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	night, _, err := Run(b.t.Context(), Options{
 		Matrix: matrix, Runs: b.runs, Out: &b.out, Checker: "checker", Run: b.run, runSearch: b.search,

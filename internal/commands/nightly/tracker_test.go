@@ -202,7 +202,7 @@ func (b *buggy) runNight(
 	plan := harness.DefaultPlan()
 	plan.System = filepath.Join(b.dir, "store.yaml")
 	plan.ResolveSystem("")
-	matrix := Searches(plan, func(string) bool { return false })
+	matrix := Searches(plan.WithGiven(nil))
 	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	matrix.Keep.Nights = cmp.Or(b.keptNights, matrix.Keep.Nights)
 	night, dir, err := Run(b.t.Context(), Options{

@@ -95,7 +95,7 @@ func PlanFields(plan any) []reports.Field {
 	var fields []reports.Field
 	for field, value := range reflect.ValueOf(plan).Fields() {
 		key, optional := strings.CutSuffix(field.Tag.Get("yaml"), ",omitempty")
-		if (optional || value.Kind() == reflect.Pointer) && value.IsZero() {
+		if !field.IsExported() || (optional || value.Kind() == reflect.Pointer) && value.IsZero() {
 			continue
 		}
 		text := fmt.Sprint(reflect.Indirect(value).Interface())

@@ -4,6 +4,7 @@
 package plankey
 
 import (
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -81,10 +82,17 @@ func Named(name string) *Key {
 	return All[i]
 }
 
-// OfField returns the key that the YAML tag of a field of harness.Plan names.
-func OfField(field reflect.StructField) *Key {
-	name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-	return Named(name)
+// Values returns each key with its field in a harness.Plan, in the order of the fields. The argument is a pointer to the
+// plan, so that the fields can be set.
+func Values(plan any) iter.Seq2[*Key, reflect.Value] {
+	return func(yield func(*Key, reflect.Value) bool) {
+		for field, value := range reflect.ValueOf(plan).Elem().Fields() {
+			name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
+			if field.IsExported() && !yield(Named(name), value) {
+				return
+			}
+		}
+	}
 }
 
 // Is reports whether the key has a trait.
@@ -108,18 +116,14 @@ func Names(keys ...*Key) []string {
 // Set holds the keys that the user has set. A search keeps their values, and is free to choose the others.
 type Set map[*Key]bool
 
-// SetOf returns the set of the keys for which isSet returns true. The public API uses such functions, because it knows
-// keys only by name. If isSet is nil, no key is set.
+// SetOf returns the set of the keys for whose names isSet returns true.
 func SetOf(isSet func(name string) bool) Set {
 	set := make(Set)
 	for _, key := range All {
-		set[key] = isSet != nil && isSet(key.Name)
+		set[key] = isSet(key.Name)
 	}
 	return set
 }
-
-// HasNamed reports whether the key with the given name is set. It has the form that the public API and [SetOf] take.
-func (s Set) HasNamed(name string) bool { return s[Named(name)] }
 
 // HasAny reports whether the set has a key with a trait.
 func (s Set) HasAny(trait Trait) bool {

@@ -106,7 +106,7 @@ var (
 	Schedule = add("schedule", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
 		"YAML file with the faults to inject, instead of random ones")
 	OptionalFaults = add("optional-faults", FaultGroup, everywhere,
-		"entries of --nemesis to skip if they are not supported, instead of refusing the run")
+		"entries of --nemesis to skip if they are not supported, instead of refusing the run; or none")
 	UpgradeTo = add("upgrade-to", FaultGroup, ExcludesScripts,
 		"release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds that fault "+
 			"to --nemesis")

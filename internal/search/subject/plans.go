@@ -118,7 +118,7 @@ func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harnes
 	// Draw lowers the required number of successful operations, as it does for every other drawn test.
 	fixed := s.Set.With(plankey.All...)
 	fixed[plankey.MinOK] = s.Set[plankey.MinOK]
-	return plan.Draw(seed, s.System, fixed.HasNamed)
+	return plan.Draw(seed, s.System, fixed)
 }
 
 // LowerSnapshots sets --library-snapshots in plan to the given number of log entries, if the system is a user's program

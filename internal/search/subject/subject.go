@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -180,16 +179,3 @@ func (s *Subject) SetLimit(limit time.Duration) { s.overtime.Store(int64(limit -
 
 // Left returns the time until the limit, which is negative while the last tests end.
 func (s *Subject) Left() time.Duration { return s.Limit() - time.Since(s.Started) }
-
-// ChangedKeys returns the keys of a plan that have another value than by default.
-func ChangedKeys(plan harness.Plan) plankey.Set {
-	changed := make(plankey.Set)
-	usual := reflect.ValueOf(harness.DefaultPlan())
-	for field, value := range reflect.ValueOf(plan).Fields() {
-		// The values are compared as text, so that a nil list equals an empty one.
-		changed[plankey.OfField(field)] = fmt.Sprint(value) != fmt.Sprint(usual.FieldByIndex(field.Index))
-	}
-	// The default workload depends on the other values of the plan.
-	changed[plankey.Workload] = plan.Workload != plan.DefaultWorkload()
-	return changed
-}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -44,6 +45,24 @@ func (s *Spec) Layout() systems.Groups {
 		}
 	}
 	return layout
+}
+
+// WithGroups is like [Spec.SetGroups], but changes a copy. The copy is decoded from the text, because a shallow one
+// would share the requests whose templates are compiled again.
+func (s *Spec) WithGroups(groups int) (*Spec, error) {
+	if groups == s.Groups {
+		return s, nil
+	}
+	other := &Spec{text: s.text, origin: s.origin}
+	if err := yamlfile.DecodeSaved(s.text, &document{other}); err != nil {
+		return nil, err
+	}
+	if err := other.compileAll(); err != nil {
+		return nil, err
+	}
+	other.Directory = s.Directory
+	other.CopyOf = s.CopyOf
+	return other, other.SetGroups(groups)
 }
 
 // SetGroups chooses the number of Raft groups, and validates again the keys that concern them.

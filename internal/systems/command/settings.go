@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -23,21 +22,6 @@ func (s *Spec) compileSettings() error {
 		}
 		s.settings[name] = s.Vary[name][0]
 	}
-	return nil
-}
-
-// lastTried is the text of the last file that has passed [Spec.trySettings].
-var lastTried atomic.Value
-
-// trySettingsOnce is [Spec.trySettings] for a file with a text. A search reads the same text for each of its tests.
-func (s *Spec) trySettingsOnce(text string) error {
-	if lastTried.Load() == text {
-		return nil
-	}
-	if err := s.trySettings(); err != nil {
-		return err
-	}
-	lastTried.Store(text)
 	return nil
 }
 

@@ -173,6 +173,8 @@ type Spec struct {
 
 	origin *Origin    // of the copies of this file; nil if it was not read from one
 	root   *yaml.Node // has the lines of the keys
+	// text is what the file was decoded from.
+	text []byte
 	// skipped is the error of [checkWritten]. Only a new run is refused for it, so that a stored one opens.
 	skipped error
 
@@ -409,7 +411,7 @@ func Load(path string) (*Spec, error) {
 // Parse reads and validates the text of a file. Relative paths in it begin at directory, unless the file
 // names another one.
 func Parse(path string, data []byte, directory string) (*Spec, error) {
-	s := new(Spec)
+	s := &Spec{text: data}
 	err := yamlfile.DecodeSaved(data, &document{s})
 	if errors.Is(err, yamlfile.ErrEmpty) {
 		return nil, fmt.Errorf("%s: %w: remove it, and let checker init create a system file", path, err)
@@ -418,16 +420,9 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 		explained := cmp.Or(mistakes.UnquotedTemplate(data), mistakes.InYAML(err, reflect.TypeFor[Spec]()))
 		return nil, fmt.Errorf("%s: %w", path, explained)
 	}
-	for _, compile := range []func() error{
-		s.compile, s.checkTimeouts, s.compileAfterRestart, s.compileFaults, s.compileChecks, s.compileSequences,
-		s.Client.compileHeaders, s.compileGRPC, s.checkKeptNames, s.tryFirstNodes,
-	} {
-		if err == nil {
-			err = compile()
-		}
-	}
+	err = s.compileAll()
 	if err == nil && s.CopyOf == nil { // the original of a copy has passed this
-		err = s.trySettingsOnce(string(data))
+		err = s.trySettings()
 	}
 	if err == nil && s.Directory == "" {
 		s.Directory, err = filepath.Abs(directory)
@@ -436,6 +431,19 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 		return nil, fmt.Errorf("%s: %w", path, s.withLine(err))
 	}
 	return s, nil
+}
+
+// compileAll validates a file that has just been decoded, and compiles its templates and patterns.
+func (s *Spec) compileAll() error {
+	for _, compile := range []func() error{
+		s.compile, s.checkTimeouts, s.compileAfterRestart, s.compileFaults, s.compileChecks, s.compileSequences,
+		s.Client.compileHeaders, s.compileGRPC, s.checkKeptNames, s.tryFirstNodes,
+	} {
+		if err := compile(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // nodesChecked is larger than any usual cluster: a file that names the fifth node is correct for five nodes.

@@ -98,7 +98,6 @@ func TestTheWorkOfReadingAFileGrowsOnlyWithItsSettingsAndKnownFindings(t *testin
 			text = fmt.Appendf(text, "- {kind: crash, match: bug%d}\n", i)
 		}
 		return testing.AllocsPerRun(1, func() {
-			lastTried.Store("")
 			wantRefusal(t, string(text), "")
 		})
 	}

@@ -212,7 +212,7 @@ func withMoreWatches(workloads []string) []string {
 func (s *Source) drawOnly(fault string, seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
 	plan := s.subject.Plan
 	plan.Nemesis = []string{fault}
-	return plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis).HasNamed)
+	return plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis))
 }
 
 // drawPlan draws the plan and the faults of an ordinary test. At the positions that are reserved for orderly stops or
@@ -222,7 +222,7 @@ func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, sch
 		return s.drawOnly(orderlyStop, seed, system)
 	}
 	if !s.hasOnlyPowerFailures() {
-		return s.subject.Plan.Draw(seed, system, s.subject.Set.HasNamed)
+		return s.subject.Plan.Draw(seed, system, s.subject.Set)
 	}
 	plan, faults := s.drawOnly(powerFailure, seed, system)
 	// Some files are written only at the first start of a node. Only its first power failure can show that such a file

@@ -93,7 +93,7 @@ func (s *Source) drawWithPreload(
 	plan.Nemesis = s.subject.Survivable([]string{"kill", "partition", powerFailure, "remove"})
 	// With several groups, each would get only a part of the amount.
 	system.MaxGroups = 0
-	plan, faults := plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis).HasNamed)
+	plan, faults := plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis))
 	if slices.Contains(plan.Nemesis, "kill") && !s.subject.Set[plankey.ProbeFaults] {
 		plan.ProbeFaults = []string{faultspec.ProbeKill}
 	}

@@ -26,9 +26,9 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 			abilities = append(abilities, faultspec.Ability{Name: name, How: "somehow"})
 		}
 	}
-	set := subject.ChangedKeys(plan)
+	set := plan.Given()
 	// The seed is fixed, because callers expect certain faults among a few dozen drawn tests, which not every seed gives.
-	// This follows ChangedKeys, so that the seed does not count as set by the user.
+	// This follows the call of Given, so that the seed does not count as set by the user.
 	plan.Seed = cmp.Or(plan.Seed, 1)
 	s := &subject.Subject{
 		Plan:      plan,
