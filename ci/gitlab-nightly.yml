@@ -9,7 +9,7 @@ nightly:
   rules: [{if: $CI_PIPELINE_SOURCE == "schedule"}]
   parallel: 4 # one machine for each part of the tests
   timeout: 3h # hosted runners stop then, and upload nothing
-  variables: {ARGUMENTS: --budget 2h30m}
+  variables: {ARGUMENTS: ci/nightly.yaml --budget 2h30m}
   cache: {key: nights, paths: [runs/nightly/*/nightly.json], policy: pull} # earlier nightly runs, for comparison
   script:
   - apt-get update -qq

@@ -181,7 +181,7 @@ func TestTheSameMistakeIsWrongUsageInEveryCommand(t *testing.T) {
 	if err := errors.Join(os.Mkdir("empty", 0o700), os.WriteFile("bad.yaml", []byte("a: ["), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	lines := []string{"report", "shrink", "help zzz", "completion zzz", "nightly merge", "nightly bad.yaml", "regress --corpus .",
+	lines := []string{"report", "shrink", "help zzz", "completion zzz", "nightly merge", "nightly bad.yaml", "regress", "regress --corpus .",
 		"serve --runs nowhere", "serve --runs empty --listen nonsense", "explore --budget -1s", "shrink --budget -1s",
 		"rules --budget -1s", "mutants --budget -1s", "power --budget -1s", "nightly --system raftnode --budget -1s"}
 	for _, command := range []string{"check %", "report %", "shrink %", "export % out", "trace % n1", "nightly merge %"} {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -22,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/deploy"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -50,8 +50,9 @@ type nightFlags struct {
 
 const nightlyHelp = `With --search, run the search of checker explore on one system for the whole
 budget, with any options of checker run. Otherwise run the tests of a matrix, a
-YAML file, which also has the default budget. The default matrix is Capsize's
-own. Order and seeds depend on the date. See docs/nightly.md.
+YAML file, which also has the default budget. Without a MATRIX, each workload of
+--system runs under partitions, pauses and kills. Order and seeds depend on the
+date. See docs/nightly.md.
 
 A night first repeats the failures of the last one in <runs>, and says which are
 new, still there or gone. It looks for the commit of each new failure.
@@ -60,9 +61,9 @@ The results are in <runs>/nightly/<time>: index.html, junit.xml, summary.md and
 nightly.json. They have each failure as soon as it is found.
 
   checker nightly --search --system mine.yaml --budget 1h
-  checker nightly --only 'etcd-*' --budget 1h
-  checker nightly --resume
-  checker nightly --shard 3/10
+  checker nightly matrix.yaml --only 'etcd-*' --budget 1h
+  checker nightly matrix.yaml --resume
+  checker nightly matrix.yaml --shard 3/10
   checker nightly merge part-*/runs    # when all shards have run
 
 Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
@@ -76,6 +77,13 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 		Long:  nightlyHelp,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 && flags.system == "" && !flags.search {
+				plan, _, err := configure(flags.plan)
+				if err != nil {
+					return err
+				}
+				flags.system = cmp.Or(plan.SystemFile, plan.System)
+			}
 			matrix, err := loadMatrix(cmd, args, flags)
 			if err != nil {
 				return err
@@ -86,10 +94,6 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 			to, err := webhook(cmd)
 			if err != nil {
 				return err
-			}
-			if len(args) == 0 && flags.system == "" && !flags.search {
-				fmt.Fprintf(cmd.ErrOrStderr(), "note: without a MATRIX or --system, this tests the built-in systems for up to %s\n",
-					matrix.Budget)
 			}
 			night, dir, err := runNight(cmd, matrix, flags)
 			if err != nil || night == nil {
@@ -102,8 +106,7 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&flags.system, "system", "",
-		"system or system file to test instead of a MATRIX; without --search, each of its workloads runs under "+
-			"partitions, pauses and kills")
+		"system or system file to test instead of a MATRIX (default that of checker run)")
 	f.BoolVar(&flags.search, "search", false,
 		"instead of a MATRIX, search the system for the whole budget, also in virtual time if it can run there")
 	f.StringVar(&flags.system, "system-file", "", "")
@@ -186,34 +189,22 @@ func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *h
 	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, night, page, colour) })
 }
 
-// readMatrix reads the matrix of the argument, makes one for a system, or reads that of the source tree.
-func readMatrix(args []string, system string) (*nightly.Matrix, error) {
-	switch {
-	case len(args) > 0 && system != "":
-		return nil, harness.InvalidValue("--system", system, "either a system or a MATRIX, which names its own systems")
-	case len(args) > 0:
-		return nightly.Load(args[0])
-	case system != "":
-		// A correct system may fail local-reads, and members-register differs only while the members change.
-		workloads := slices.DeleteFunc(harness.Workloads(), func(name string) bool {
-			return name == register.LocalReads || name == register.Members
-		})
-		text, _ := json.Marshal(map[string]any{"tests": []any{map[string]any{ // only strings
-			"systems": []string{system}, "workloads": workloads,
-			"faults": []string{"partition", "pause", "kill", "partition pause kill"},
-		}}})
-		matrix, err := nightly.Parse("--system", text)
-		if err != nil {
-			return nil, err
-		}
-		matrix.AllowsUnusedWorkloads = true
-		return matrix, nil
-	}
-	root, err := build.SourceRoot()
+// matrixOfSystem returns a matrix in which each workload of a system runs under the default faults.
+func matrixOfSystem(system string) (*nightly.Matrix, error) {
+	// A correct system may fail local-reads, and members-register differs only while the members change.
+	workloads := slices.DeleteFunc(harness.Workloads(), func(name string) bool {
+		return name == register.LocalReads || name == register.Members
+	})
+	text, _ := json.Marshal(map[string]any{"tests": []any{map[string]any{ // only strings
+		"systems": []string{system}, "workloads": workloads,
+		"faults": []string{"partition", "pause", "kill", "partition pause kill"},
+	}}})
+	matrix, err := nightly.Parse("--system", text)
 	if err != nil {
-		return nil, fmt.Errorf("find Capsize's own matrix: %w", err)
+		return nil, err
 	}
-	return nightly.Load(filepath.Join(root, "ci", "nightly.yaml"))
+	matrix.AllowsUnusedWorkloads = true
+	return matrix, nil
 }
 
 func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {

@@ -36,7 +36,7 @@ func changedSearchFlags(nightly, plan *cobra.Command) (changed []*pflag.Flag) {
 	return changed
 }
 
-// chooseMatrix returns the searches that --search asks for, or else what [readMatrix] returns.
+// chooseMatrix returns the searches that --search asks for, the matrix of the argument, or one for the system.
 func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
 	if !flags.search {
 		if changed := changedSearchFlags(cmd, flags.plan); len(changed) > 0 {
@@ -44,7 +44,14 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 				Reason: "--" + changed[0].Name + " needs --search; a matrix has such options under its key plan",
 			}
 		}
-		return readMatrix(args, flags.system)
+		if len(args) == 0 {
+			return matrixOfSystem(flags.system)
+		}
+		if flags.system != "" {
+			return nil, harness.InvalidValue("--system", flags.system,
+				"either a system or a MATRIX, which names its own systems")
+		}
+		return nightly.Load(args[0])
 	}
 	if len(args) > 0 {
 		return nil, &harness.UsageError{Reason: "--search replaces a MATRIX, in which the key explore asks for a search"}

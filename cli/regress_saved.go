@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,7 +41,7 @@ func saveTest(cmd *cobra.Command, names []string, flags regressFlags) error {
 		return harness.InvalidValue("NAME", strings.Join(names, " "),
 			"one name for the test, of letters, digits and dashes, such as lost-write")
 	}
-	dir := filepath.Join(cmp.Or(flags.corpus, filepath.Join(repositoryRoot(), savedTests)), names[0])
+	dir := filepath.Join(flags.corpus, names[0])
 	variables, err := regress.Save(run, dir)
 	if err != nil {
 		return err
@@ -62,12 +61,12 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "This runs %s in %s, and expects the bugs to be absent.\n",
 		reports.Plural(len(tests), "saved test"), flags.corpus)
-	suite := repeat.Suite{Corpus: flags.corpus, Runs: flags.explore.Plan.Runs, Repeat: flags.repeat, Out: textOutput(cmd)}
+	suite := repeat.Suite{Corpus: flags.corpus, Runs: flags.runs, Repeat: flags.repeat, Out: textOutput(cmd)}
 	suite.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
 		return runInChild(cmd, plan, flags.verbose, command...)
 	}
 	if cmd.Flags().Changed("explore") {
-		suite.Explore = &flags.explore.Budget
+		suite.Explore = &flags.explore
 	}
 	results := regressResults{Expects: "absent"}
 	var text strings.Builder
@@ -88,8 +87,11 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	if err := printResult(textOutput(cmd), text.String()); err != nil {
 		return err
 	}
+	if !wantsJSON(cmd) {
+		return nil
+	}
 	results.Status = *status
-	return results.printIfWanted(cmd)
+	return printJSON(cmd.OutOrStdout(), "the results", results)
 }
 
 // childGrace is how long an interrupted run may take to heal its faults and remove its cluster.

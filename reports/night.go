@@ -472,7 +472,7 @@ func (n *Night) left() string {
 		return ""
 	case n.Ended.IsZero():
 		return plural(left, "test") + " not finished: in progress, or the checker was killed; " +
-			"checker nightly --resume continues"
+			"the same command with --resume continues"
 	default:
 		return plural(left, "test") + " not run: the budget was used up, or the nightly run was interrupted, " +
 			"unless a note gives another reason"

@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       arguments:
-        description: "arguments of checker nightly, such as --only etcd-*"
+        description: "arguments of checker nightly, such as ci/nightly.yaml --only etcd-*"
 permissions:
   contents: read
 concurrency: nightly
@@ -24,7 +24,7 @@ jobs:
       matrix:
         part: [1, 2, 3, 4] # one machine for each part of the tests
     env:
-      ARGUMENTS: ${{ inputs.arguments || '--budget 5h' }}
+      ARGUMENTS: ${{ inputs.arguments || 'ci/nightly.yaml --budget 5h' }}
       SHARD: ${{ matrix.part }}/${{ strategy.job-total }}
       RUNS: runs
     steps:

@@ -93,6 +93,7 @@ var mayImport = map[string][]string{
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "reports"},
 	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "commands/bisect", "reports"},
+	"ci/bench/realbugs":        {"commands/regress", "harness", "search", "virtual"},
 	"ci/bench/simulate":        {"harness", "search", "virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},

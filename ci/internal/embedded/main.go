@@ -32,10 +32,7 @@ var builtFromSource = []string{"./cmd/...", "./simulation/...", "./internal/virt
 var platforms = []string{"linux", "darwin", "windows"}
 
 // dataFiles match the files that the checker reads from its source, although no package embeds them.
-var dataFiles = []string{
-	"go.mod", "go.sum", "LICENSE", "action.yml", "ci/nightly.yaml", "ci/mutants/*.patch", "ci/regress/*.yaml",
-	"ci/regress/schedules/*.yaml",
-}
+var dataFiles = []string{"go.mod", "go.sum", "LICENSE", "action.yml", "ci/mutants/*.patch"}
 
 func main() {
 	log.SetFlags(0)

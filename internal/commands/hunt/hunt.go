@@ -4,11 +4,8 @@ package hunt
 
 import (
 	"context"
-	"io"
-	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/search"
 )
@@ -24,34 +21,6 @@ type Found struct {
 	Undecided int            // runs that were neither valid nor the detection
 	Dir       string         // of the last run
 	Status    harness.Status // of the last run
-}
-
-// For runs the plan at least once, until a checker finds a violation or the budget is used up. If
-// by is not empty, only the checkers that it names count. The budget includes starting clusters and
-// judging.
-func For(ctx context.Context, plan harness.Plan, budget time.Duration, by []string, out io.Writer) (Found, error) {
-	var found Found
-	start := time.Now()
-	for ctx.Err() == nil && (found.Runs == 0 || time.Since(start) < budget) {
-		judgement, report, err := harness.Run(ctx, plan, out, false)
-		plan.Seed++
-		found.Runs++
-		if err != nil {
-			return found, err
-		}
-		found.Took, found.Dir, found.Status, found.Headline = time.Since(start), report.Dir,
-			judgement.Status, judgement.Headline
-		for _, result := range judgement.Results {
-			if result.EffectiveVerdict() == checkers.Invalid && (len(by) == 0 || slices.Contains(by, result.Checker)) {
-				found.Detected, found.By, found.Headline, found.Title = true, result.Checker, result.Summary, judgement.Title
-				return found, nil
-			}
-		}
-		if found.Status != harness.StatusValid {
-			found.Undecided++
-		}
-	}
-	return found, ctx.Err()
 }
 
 // Blind is [search.Run] for a known bug: it returns the first violation, and how long it took to find it.

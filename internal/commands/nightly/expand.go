@@ -359,9 +359,6 @@ func (m *Matrix) knownBugs() ([]Test, error) {
 	}
 	cases, err := regress.Load(m.relative(m.KnownBugs), nil)
 	if wrong, isUsage := errors.AsType[*harness.UsageError](err); isUsage {
-		if wrong.Key != "" { // It is the flag by which checker regress names the directory.
-			wrong.Key = "known-bugs"
-		}
 		return nil, m.reject(m.knownBugsLine, wrong)
 	}
 	if err != nil {

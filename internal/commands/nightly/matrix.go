@@ -34,7 +34,7 @@ type Matrix struct {
 	Repeat     int           `yaml:"repeat"` // how often a failed test is repeated
 	Plan       yaml.Node     `yaml:"plan"`   // for all tests, overrides the defaults of checker run
 	Tests      []entry       `yaml:"tests"`
-	KnownBugs  string        `yaml:"known-bugs"` // a directory with cases of checker regress
+	KnownBugs  string        `yaml:"known-bugs"` // a directory with files like those in ci/regress
 	Quarantine []quarantined `yaml:"quarantine"`
 	Keep       Keep          `yaml:"keep"`
 	// Shard limits the tests to a part of the matrix.

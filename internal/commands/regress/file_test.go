@@ -4,9 +4,13 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/systems/etcd"
 )
@@ -35,10 +39,19 @@ func TestTheSystemFileOfEtcdFindsWhatItsAdapterFinds(t *testing.T) {
 				c.Plan.Settings = append(c.Plan.Settings, strings.TrimPrefix(argument, "--"))
 			}
 			c.Plan.NodeArgs = nil
-			found, err := c.Hunt(t.Context(), t.TempDir(), io.Discard)
-			if err != nil || !found.Detected {
-				t.Errorf("%+v, %v", found, err)
+			c.Plan.Runs = t.TempDir()
+			for end := time.Now().Add(c.Budget); time.Now().Before(end); c.Plan.Seed++ {
+				judgement, _, err := harness.Run(t.Context(), c.Plan, io.Discard, false)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if slices.ContainsFunc(judgement.Results, func(r checkers.Result) bool {
+					return r.EffectiveVerdict() == checkers.Invalid && slices.Contains(c.By, r.Checker)
+				}) {
+					return
+				}
 			}
+			t.Errorf("no run within %s has found the bug", c.Budget)
 		})
 	}
 }

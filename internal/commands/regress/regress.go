@@ -5,17 +5,15 @@
 //
 // A [Case] tests whether Capsize still detects a known bug in a released system. It is a YAML file in ci/regress: a
 // plan, the checkers that must find a violation, and a system without the bug, for which the same plan must be valid.
+// A matrix runs such cases with its key known-bugs.
 package regress
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -24,9 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/commands/corpus"
-	"github.com/capsize-raft/capsize/internal/commands/hunt"
-	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // Case is a known bug.
@@ -62,7 +57,7 @@ func (c *Control) String() string {
 
 // Load reads the cases of a directory, or only those with the given names.
 func Load(dir string, names []string) ([]Case, error) {
-	return corpus.Load("--corpus", dir, ".yaml", names, read)
+	return corpus.Load("known-bugs", dir, ".yaml", names, read)
 }
 
 func read(path string) (Case, error) {
@@ -123,37 +118,4 @@ func (c Case) ControlPlan() harness.Plan {
 	plan.KeepFormerRelease()
 	plan.NodeEnv = slices.Concat(plan.NodeEnv, c.Control.NodeEnv)
 	return plan
-}
-
-// Hunt runs the plan until the bug is detected or the budget is used up.
-func (c Case) Hunt(ctx context.Context, runs string, out io.Writer) (hunt.Found, error) {
-	plan := c.Plan
-	plan.Runs = runs
-	return hunt.For(ctx, plan, c.Budget, c.By, out)
-}
-
-// Explore searches for the bug as checker simulate does, or as checker explore does if the system cannot run in virtual
-// time. Of the plan it keeps only what selects and configures the system, and its cluster; of the options it replaces
-// the plan, except for its seed and directory, and what counts as a violation.
-func (c Case) Explore(ctx context.Context, e search.Options) (hunt.Found, error) {
-	plan := harness.DefaultPlan()
-	plan.Name, plan.Seed, plan.Runs, plan.Cluster = c.Plan.Name, e.Plan.Seed, e.Plan.Runs, c.Plan.Cluster
-	plan.System, plan.SystemVersion, plan.SystemFile = c.Plan.System, c.Plan.SystemVersion, c.Plan.SystemFile
-	plan.NodeBinary, plan.NodeArgs, plan.NodeEnv = c.Plan.NodeBinary, c.Plan.NodeArgs, c.Plan.NodeEnv
-	plan.UpgradeTo = c.Plan.UpgradeTo
-	simulated := plan
-	simulated.Cluster = virtual.Cluster
-	if runtime.GOOS == "linux" && !simulated.NeedsSupervisor() && simulated.Validate() == nil {
-		plan = simulated
-	}
-	e.Plan, e.By = plan, c.By
-	e.Counts = c.hasSigns
-	return hunt.Blind(ctx, e)
-}
-
-// Check runs the plan once with the control.
-func (c Case) Check(ctx context.Context, runs string, out io.Writer) (hunt.Found, error) {
-	plan := c.ControlPlan()
-	plan.Runs = runs
-	return hunt.For(ctx, plan, 0, nil, out)
 }

@@ -90,7 +90,7 @@ func TestOnlyARunWithAllSignsShowsTheBug(t *testing.T) {
 		"only one file lacks it":  {[]Sign{{Files: "*.log", Lacks: "panic"}}, false},
 		"there is no such file":   {[]Sign{{Files: "history.jsonl", Lacks: "panic"}}, false},
 	} {
-		if got := (Case{Signs: c.signs}).hasSigns(dir); got != c.want {
+		if got := (Case{Signs: c.signs}).HasSigns(dir); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
@@ -126,7 +126,7 @@ func TestALostSnapshotOfEtcdCountsForNoOtherBug(t *testing.T) {
 		}
 		var counted []string
 		for _, c := range cases {
-			if c.hasSigns(dir) {
+			if c.HasSigns(dir) {
 				counted = append(counted, c.Name)
 			}
 		}

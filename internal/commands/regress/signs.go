@@ -38,7 +38,7 @@ func (s Sign) isIn(dir fs.FS) bool {
 	return len(paths) > 0 && matches == (s.Has != "")
 }
 
-// hasSigns reports whether a run directory has all signs of the bug.
-func (c Case) hasSigns(dir string) bool {
+// HasSigns reports whether a run directory has all signs of the bug.
+func (c Case) HasSigns(dir string) bool {
 	return !slices.ContainsFunc(c.Signs, func(s Sign) bool { return !s.isIn(os.DirFS(dir)) })
 }

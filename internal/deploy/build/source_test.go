@@ -54,7 +54,7 @@ func TestOutsideACheckoutTheSourceIsComplete(t *testing.T) {
 	if out, err := list.CombinedOutput(); err != nil {
 		t.Errorf("%v: run \"go generate .\" in the root directory\n%s", err, out)
 	}
-	for _, name := range []string{"systems/dragonboat/node/go.sum", "systems/library/store/go.mod", "ci/nightly.yaml"} {
+	for _, name := range []string{"systems/dragonboat/node/go.sum", "systems/library/store/go.mod", "action.yml"} {
 		if _, err := os.Stat(filepath.Join(roots[0], name)); err != nil {
 			t.Error(err)
 		}
