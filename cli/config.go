@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"encoding"
 	"errors"
 	"fmt"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-viper/mapstructure/v2"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
@@ -167,11 +167,17 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	if err := checkEnvironment(); err != nil {
 		return harness.Plan{}, nil, err
 	}
-	file, err := readConfig(cmd.Flags(), v)
+	file, inFile, err := readConfig(cmd.Flags())
 	if err != nil {
 		return harness.Plan{}, nil, err
 	}
-	from := &sources{flags: cmd.Flags(), values: v, file: file, set: plankey.SetOf(v.IsSet)}
+	if err := v.MergeConfigMap(inFile); err != nil {
+		return harness.Plan{}, nil, fmt.Errorf("read %s: %w", file, err)
+	}
+	from := &sources{flags: cmd.Flags(), values: v, file: file, inFile: inFile, set: plankey.SetOf(v.IsSet)}
+	if err := checkEmptyFlags(cmd.Flags(), from.isConfigured); err != nil {
+		return harness.Plan{}, nil, err
+	}
 	plan, err := decode(v)
 	if err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
@@ -240,9 +246,10 @@ const staggersFaults = "staggers-faults"
 type sources struct {
 	flags        *pflag.FlagSet
 	values       *viper.Viper
-	set          plankey.Set // the keys that any of them has
-	file         string      // the configuration file
-	systemIsFile bool        // the key system named the system file
+	set          plankey.Set    // the keys that any of them has
+	file         string         // the configuration file
+	inFile       map[string]any // the values of that file
+	systemIsFile bool           // the key system named the system file
 }
 
 // applySavedRelease gives a plan the release that its saved file has run, unless the user has chosen another release,
@@ -347,10 +354,10 @@ func variableOf(key string) string {
 // may exist.
 var configFiles = []string{"capsize.yaml", "capsize.yml"}
 
-// readConfig reads the configuration file into v and returns its path: that of --config, of
-// CAPSIZE_CONFIG, or one of configFiles.
-func readConfig(flags *pflag.FlagSet, v *viper.Viper) (string, error) {
-	path, _ := flags.GetString("config")
+// readConfig returns the path and the values of the configuration file, which is named by --config or CAPSIZE_CONFIG,
+// or is one of configFiles.
+func readConfig(flags *pflag.FlagSet) (path string, values map[string]any, err error) {
+	path, _ = flags.GetString("config")
 	path = cmp.Or(path, os.Getenv(envPrefix+"_CONFIG"))
 	if path == "" {
 		existing := slices.DeleteFunc(slices.Clone(configFiles), func(name string) bool {
@@ -359,32 +366,29 @@ func readConfig(flags *pflag.FlagSet, v *viper.Viper) (string, error) {
 		})
 		switch len(existing) {
 		case 0:
-			return configFiles[0], nil
+			return configFiles[0], nil, nil
 		case 1:
 			path = existing[0]
 		default:
-			return "", &harness.UsageError{
+			return "", nil, &harness.UsageError{
 				Reason: strings.Join(existing, " and ") + " exist: remove one, or select one with --config",
 			}
 		}
 	}
 	data, err := yamlfile.Read(path)
 	if err != nil {
-		return "", harness.InvalidValue("--config", path, "a readable YAML file: "+err.Error())
+		return "", nil, harness.InvalidValue("--config", path, "a readable YAML file: "+err.Error())
 	}
-	raw, err := decodeConfig(data)
+	values, err = decodeConfig(data)
 	if err != nil {
-		return "", harness.InvalidValue("--config", path, "a YAML file with a value for each key: "+err.Error())
+		return "", nil, harness.InvalidValue("--config", path, "a YAML file with a value for each key: "+err.Error())
 	}
-	for key := range raw {
+	for key := range values {
 		if plankey.Named(key) == nil {
-			return "", unknown(fmt.Sprintf("%s: unknown key %q", path, key), key, sortedKeys())
+			return "", nil, unknown(fmt.Sprintf("%s: unknown key %q", path, key), key, sortedKeys())
 		}
 	}
-	if err := v.MergeConfigMap(raw); err != nil {
-		return "", fmt.Errorf("read %s: %w", path, err)
-	}
-	return path, nil
+	return path, values, nil
 }
 
 // checkEnvironment rejects unknown variables that begin with CAPSIZE_, so that a typing mistake
@@ -416,51 +420,48 @@ func unknown(message, name string, known []string) error {
 	return &harness.UsageError{Reason: message + suggestion}
 }
 
-// decode converts the values of viper to a plan. It parses each from its text, so that `time-limit: 30` in a file is
-// rejected like the flag, instead of being 30 nanoseconds.
-func decode(v *viper.Viper) (harness.Plan, error) {
-	plan := harness.DefaultPlan()
-	for key, field := range plankey.Values(&plan) {
-		if field.Kind() == reflect.Pointer && !v.IsSet(key.Name) {
-			continue // The default differs from every value that the flag can have.
-		}
-		raw := v.Get(key.Name)
-		if err := parse(raw, field.Addr().Interface()); err != nil {
-			return plan, harness.InvalidValue(key.Name, raw, wanted(field.Interface()))
+// decode converts the values of viper to a plan.
+func decode(v *viper.Viper) (plan harness.Plan, err error) {
+	err = v.Unmarshal(&plan, func(c *mapstructure.DecoderConfig) {
+		c.TagName = "yaml"
+		c.WeaklyTypedInput = false
+		c.DecodeHook = mapstructure.ComposeDecodeHookFunc(asInFlag, mapstructure.StringToTimeDurationHookFunc(),
+			mapstructure.TextUnmarshallerHookFunc(), mapstructure.StringToBoolHookFunc(),
+			mapstructure.StringToFloat64HookFunc())
+	})
+	if wrong, ok := errors.AsType[*mapstructure.DecodeError](err); ok {
+		for _, field := range planFields(plan) {
+			if field.key.Name == wrong.Name() {
+				return plan, harness.InvalidValue(field.key.Name, v.Get(field.key.Name), wanted(field.value))
+			}
 		}
 	}
-	return plan, nil
+	if !v.IsSet(plankey.RequireComplete.Name) {
+		plan.RequireComplete = nil // The default differs from every value that the flag can have.
+	}
+	return plan, err
 }
 
-func parse(raw, target any) (err error) {
-	text := strings.TrimSpace(fmt.Sprint(raw))
-	switch target := target.(type) {
-	case *string:
-		*target = text
-	case *time.Duration:
-		*target, err = time.ParseDuration(text)
-	case *int:
-		*target, err = strconv.Atoi(text)
-	case *uint64:
-		*target, err = strconv.ParseUint(text, 10, 64)
-	case *float64:
-		*target, err = strconv.ParseFloat(text, 64)
-	case *bool:
-		*target, err = strconv.ParseBool(text)
-	case **bool:
-		*target = new(bool)
-		err = parse(raw, *target)
-	case *[]string:
-		*target, err = parseList(raw)
-	case *harness.KnownFindings:
+// asInFlag is the first hook of the decoder. It passes a single value on as its text, so that `time-limit: 30` and
+// `nodes: 1.5` in a file are refused like the flags, instead of being 30 nanoseconds and one node.
+func asInFlag(_, target reflect.Type, value any) (any, error) {
+	text := strings.TrimSpace(fmt.Sprint(value))
+	switch target {
+	case reflect.TypeFor[harness.Plan]():
+		return value, nil
+	case reflect.TypeFor[int](): // The library's hooks would read 010 as an octal number.
+		return strconv.Atoi(text)
+	case reflect.TypeFor[uint64]():
+		return strconv.ParseUint(text, 10, 64)
+	case reflect.TypeFor[[]string]():
+		return parseList(value)
+	case reflect.TypeFor[harness.KnownFindings]():
 		var node yaml.Node
-		err = cmp.Or(node.Encode(raw), node.Decode(target))
-	case encoding.TextUnmarshaler:
-		err = target.UnmarshalText([]byte(text))
-	default:
-		err = fmt.Errorf("cannot parse a %T", target)
+		var known harness.KnownFindings
+		err := cmp.Or(node.Encode(value), node.Decode(&known))
+		return known, err
 	}
-	return err
+	return text, nil
 }
 
 func parseList(raw any) ([]string, error) {

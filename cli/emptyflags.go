@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-	"github.com/spf13/viper"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -23,8 +22,9 @@ var selectingFlags = []string{
 }
 
 // checkEmptyFlags refuses a selecting flag with an empty value, which usually comes from a variable that a CI job has
-// not set. The command would ignore such a flag, and test something else than the job has asked for.
-func checkEmptyFlags(flags *pflag.FlagSet) (err error) {
+// not set. The command would ignore such a flag, and test something else than the job has asked for. Only a flag for
+// which mayBeEmpty is true is exempt, and --nemesis never is.
+func checkEmptyFlags(flags *pflag.FlagSet, mayBeEmpty func(name string) bool) (err error) {
 	flags.Visit(func(flag *pflag.Flag) {
 		isEmpty := strings.Trim(flagText(flag), `", `) == ""
 		if err != nil || !isEmpty || !slices.Contains(selectingFlags, flag.Name) {
@@ -33,7 +33,7 @@ func checkEmptyFlags(flags *pflag.FlagSet) (err error) {
 		remedy := "give it one, or omit the flag"
 		if flag.Name == plankey.Nemesis.Name {
 			remedy = "name the faults, or write --nemesis none"
-		} else if removesConfiguredValue(flags, flag.Name) {
+		} else if mayBeEmpty(flag.Name) {
 			return
 		}
 		err = &harness.UsageError{
@@ -43,18 +43,16 @@ func checkEmptyFlags(flags *pflag.FlagSet) (err error) {
 	return err
 }
 
-// removesConfiguredValue reports whether an empty flag overrides what a variable or the configuration file gives its
-// key. A saved plan always counts, so that one command line suits all of them.
-func removesConfiguredValue(flags *pflag.FlagSet, name string) bool {
-	if plankey.Named(name) == nil || flags.Lookup("config") == nil {
-		return false
-	}
-	values := viper.New()
-	file, err := readConfig(flags, values)
-	if err != nil {
-		return true // The command reports this error.
-	}
-	items, _ := parseList(values.Get(name)) // Only a value that is neither a text nor a list gives an error.
-	isInFile := len(items) > 0
-	return isInFile || os.Getenv(variableOf(name)) != "" || rundir.IsSavedPlan(file)
+// checkEmptyFlagsEarly applies [checkEmptyFlags] before a command runs. It leaves the keys of a plan to [configure],
+// which knows whether they have a value to remove.
+func checkEmptyFlagsEarly(flags *pflag.FlagSet) error {
+	hasPlan := flags.Lookup("config") != nil
+	return checkEmptyFlags(flags, func(name string) bool { return hasPlan && plankey.Named(name) != nil })
+}
+
+// isConfigured reports whether a variable or the configuration file gives a key a value, which an empty flag then
+// removes. A saved plan always counts, so that one command line suits all of them.
+func (s *sources) isConfigured(name string) bool {
+	items, _ := parseList(s.inFile[name]) // Only a value that is neither a text nor a list gives an error.
+	return len(items) > 0 || os.Getenv(variableOf(name)) != "" || rundir.IsSavedPlan(s.file)
 }

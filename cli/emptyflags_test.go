@@ -34,6 +34,10 @@ func TestAnEmptyFlagThatChoosesTheTestIsRefusedUnlessItRemovesAConfiguredOne(t *
 		"config --config=empty.yaml --node-args= --settings=":         "",
 		"config --config=full.yaml --schedule= --node-args= --known=": "",
 		"config --config=saved.yaml --schedule=":                      "",
+		"nightly --list --system=":                                    "--system",
+		"nightly --list --search --schedule=":                         "--schedule",
+		"simulate --system=":                                          "--system",
+		"run --workload=":                                             "--workload",
 		"config --log-pattern=":                                       "",
 	} {
 		root := newRoot(new(harness.Status))

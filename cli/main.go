@@ -187,7 +187,7 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		announceBuilds(cmd)
-		return checkEmptyFlags(cmd.Flags())
+		return checkEmptyFlagsEarly(cmd.Flags())
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
@@ -257,7 +257,7 @@ func announceWork(cmd *cobra.Command, count int, what string, budget time.Durati
 		return
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "Testing %s may take %s. Ctrl-C stops; %s NAME tests only one.\n",
-		reports.Plural(count, what), strings.TrimSuffix(budget.Round(time.Minute).String(), "0s"), cmd.CommandPath())
+		words.Plural(count, what), strings.TrimSuffix(budget.Round(time.Minute).String(), "0s"), cmd.CommandPath())
 }
 
 // shortenWords shortens what an error quotes from a huge input, and keeps the explanation that follows it.

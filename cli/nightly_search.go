@@ -44,6 +44,9 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 				Reason: "--" + changed[0].Name + " needs --search; a matrix has such options under its key plan",
 			}
 		}
+		if err := checkEmptyFlags(cmd.Flags(), func(string) bool { return false }); err != nil {
+			return nil, err
+		}
 		if len(args) == 0 {
 			return matrixOfSystem(flags.system)
 		}
@@ -65,6 +68,9 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 	}
 	plan, from, err := configure(flags.plan)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkEmptyFlags(cmd.Flags(), from.isConfigured); err != nil {
 		return nil, err
 	}
 	if err := plan.Validate(); err != nil {

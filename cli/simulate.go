@@ -74,7 +74,7 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, from, err := configure(cmd)
 			if err != nil {
-				return flags.simulateReference(cmd, status) // it explains the error
+				return err
 			}
 			warnOfOtherVersion(cmd, from.file)
 			if namesProgram(cmd, &plan) && flags.rule != "" {
