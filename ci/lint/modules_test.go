@@ -12,6 +12,7 @@ import (
 // A user's unit test links everything that package simulation imports.
 func TestSimulationImportsFewModulesAndNoInfrastructure(t *testing.T) {
 	const maxModules = 20
+	const sizeParser = "github.com/docker/go-units" // Despite its name, it imports only the standard library.
 	infrastructure := regexp.MustCompile(`(?i)docker|moby|containerd|ssh|sftp|goph|x/crypto|fuse|nats|telemetry|prometheus|nftables`)
 	realRuns := regexp.MustCompile(`^` + module + `(harness|internal/(programs|nemesis/(agent|control)|clusters/|systems/(command|etcd|library)))`)
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}} {{$.ImportPath}}{{end}}", "./simulation")
@@ -23,7 +24,7 @@ func TestSimulationImportsFewModulesAndNoInfrastructure(t *testing.T) {
 	modules := make(map[string]bool)
 	for line := range strings.Lines(string(out)) {
 		from, pkg, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if infrastructure.MatchString(from) || realRuns.MatchString(pkg) {
+		if infrastructure.MatchString(from) && from != sizeParser || realRuns.MatchString(pkg) {
 			t.Errorf("simulation imports %s", pkg)
 		}
 		if from+"/" != module {

@@ -9,7 +9,6 @@ import (
 var (
 	Resolve      = resolve
 	OneOf        = oneOf
-	ParseSize    = parseSize
 	MaxSteps     = maxSteps
 	MinInterval  = minInterval
 	CanSpare     = canSpare

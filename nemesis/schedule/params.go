@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 )
 
 // Params are the parameters of a step, by name. In a [Scene] and in [Planned] all parameters of the fault are present
@@ -40,7 +41,7 @@ func (p Params) Count(name string) int64 {
 
 // Size returns a parameter of that kind, in bytes.
 func (p Params) Size(name string) int64 {
-	n, _ := parseSize(p[name])
+	n, _ := sizes.Parse(p[name])
 	return n
 }
 
@@ -112,7 +113,7 @@ func (p Param) accepts(value string) bool {
 	case Count:
 		return accepts(p, value, parseCount)
 	case Size:
-		return accepts(p, value, parseSize)
+		return accepts(p, value, sizes.Parse)
 	default:
 		return true
 	}
@@ -137,28 +138,6 @@ func parseNumber(text string) (float64, error) {
 		err = fmt.Errorf("%q is not a finite number", text)
 	}
 	return n, err
-}
-
-// sizeUnits are powers of two. A number without a unit is in bytes. The bounds of sizes are exact, unlike those of
-// libraries that parse into a float.
-var sizeUnits = []struct {
-	name string
-	size int64
-}{{"GiB", 1 << 30}, {"MiB", 1 << 20}, {"KiB", 1 << 10}, {"B", 1}, {"", 1}}
-
-func parseSize(text string) (int64, error) {
-	for _, unit := range sizeUnits {
-		digits, found := strings.CutSuffix(text, unit.name)
-		if !found {
-			continue
-		}
-		n, err := strconv.ParseInt(strings.TrimSpace(digits), 10, 64)
-		if err != nil || n < 0 || n > (1<<62)/unit.size {
-			break
-		}
-		return n * unit.size, nil
-	}
-	return 0, fmt.Errorf("%q is not a number of bytes, such as 64KiB", text)
 }
 
 // WithDefaults returns all parameters of the fault: the given ones, and the defaults of the others.

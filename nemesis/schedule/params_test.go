@@ -1,9 +1,7 @@
 package schedule_test
 
 import (
-	"math"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -21,8 +19,8 @@ func TestAParameterTakesWhatItSays(t *testing.T) {
 		{Param{Kind: Number, Least: "0", Most: "1"}, []string{"0", "1", "0.5", "1e-3"}, []string{"", "-0.1", "1.1", "NaN", "Inf", "half"}},
 		{Param{Kind: Number}, []string{"-7"}, []string{"NaN", "Inf", "-Inf", "infinity", "1e999"}},
 		{Param{Kind: Count, Least: "1", Most: "10"}, []string{"1", "10"}, []string{"", "0", "11", "1.5", "99999999999999999999"}},
-		{Param{Kind: Size, Least: "1", Most: "1GiB"}, []string{"1", "1B", "64KiB", "1 MiB", "1GiB"},
-			[]string{"", "0", "-1", "KiB", "2GiB", "64kB", "1.5MiB", "9223372036854775807GiB"}},
+		{Param{Kind: Size, Least: "1", Most: "1GiB"}, []string{"1", "1B", "64KiB", "1 MiB", "1GiB", "64kB", "1.5MiB"},
+			[]string{"", "0", "-1", "KiB", "2GiB", "1.5", "9223372036854775807GiB"}},
 		{Param{Kind: Text}, []string{"", "anything, at all"}, nil},
 	} {
 		for _, value := range c.good {
@@ -107,16 +105,4 @@ func TestFaultsTakeTheirOwnDefaultsAndTemplates(t *testing.T) {
 			}
 		}
 	}
-}
-
-func FuzzParseSize(f *testing.F) {
-	for _, text := range []string{"64KiB", "1 MiB", "-1", "9223372036854775807", "GiB", "+5B"} {
-		f.Add(text)
-	}
-	f.Fuzz(func(t *testing.T, text string) {
-		n, err := ParseSize(text)
-		if err == nil && (n < 0 || n > math.MaxInt64/2+1 || !strings.ContainsAny(text, "0123456789")) {
-			t.Fatalf("%q is %d", text, n)
-		}
-	})
 }

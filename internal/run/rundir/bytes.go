@@ -2,11 +2,11 @@ package rundir
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
+	"unicode"
 
-	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 )
 
 // Bytes is an amount of memory or disk space. Its text is a number with a unit: 512MiB, 2GiB.
@@ -28,16 +28,10 @@ func (b Bytes) MarshalText() ([]byte, error) { return []byte(b.String()), nil }
 // number without a unit is rejected, since "--max-size 2" would delete almost everything.
 func (b *Bytes) UnmarshalText(text []byte) error {
 	s := strings.TrimSpace(string(text))
-	if match := sizePattern.FindStringSubmatch(strings.ToLower(s)); match != nil {
-		n, err := strconv.ParseFloat(match[1], 64)
-		n *= math.Pow(1024, float64(strings.IndexByte("bkmgtp", match[2][0])))
-		if err == nil && n >= 0 && n <= math.MaxInt64/2 {
-			*b = Bytes(n)
-			return nil
-		}
+	n, err := sizes.Parse(s)
+	if err != nil || strings.TrimRightFunc(s, unicode.IsLetter) == s {
+		return fmt.Errorf("invalid size %q: want a number with a unit, such as 512MiB or 2GiB", s)
 	}
-	return fmt.Errorf("invalid size %q: want a number with a unit, such as 512MiB or 2GiB", s)
+	*b = Bytes(n)
+	return nil
 }
-
-// sizePattern matches a number and its unit, in lower case.
-var sizePattern = lazy.Compile(`^(\S*[\d.]) ?(b|[kmgtp](?:i?b)?)$`)
