@@ -22,6 +22,7 @@ import "embed"
 //go:embed internal/base/announce/announce.go
 //go:embed internal/base/certs/certs.go
 //go:embed internal/base/child/child.go internal/base/child/leash.go internal/base/child/pipes.go
+//go:embed internal/base/compression/compression.go
 //go:embed internal/base/files/checkout.go internal/base/files/checksum.go internal/base/files/files.go internal/base/files/linereader.go internal/base/files/paths.go
 //go:embed internal/base/gaps/gaps.go
 //go:embed internal/base/git/git.go
@@ -41,11 +42,13 @@ import "embed"
 //go:embed internal/base/protofiles/finder.go internal/base/protofiles/protofiles.go internal/base/protofiles/source.go
 //go:embed internal/base/secrets/adopted.go internal/base/secrets/escapes.go internal/base/secrets/files.go internal/base/secrets/kept.go internal/base/secrets/readers.go internal/base/secrets/rewrite.go internal/base/secrets/secrets.go internal/base/secrets/values.go
 //go:embed internal/base/self/command.go internal/base/self/self.go internal/base/self/version.go
+//go:embed internal/base/sizes/sizes.go
 //go:embed internal/base/userns/groups_linux.go internal/base/userns/userns.go internal/base/userns/userns_linux.go internal/base/userns/userns_other.go
+//go:embed internal/base/usertext/check.go internal/base/usertext/usertext.go
 //go:embed internal/base/wait/wait.go
 //go:embed internal/base/words/links.go internal/base/words/words.go
 //go:embed internal/base/workcopy/base.go internal/base/workcopy/branch.go internal/base/workcopy/diff.go internal/base/workcopy/head.go internal/base/workcopy/replace.go internal/base/workcopy/state.go internal/base/workcopy/workcopy.go
-//go:embed internal/base/yamlfile/documents.go internal/base/yamlfile/pasted.go internal/base/yamlfile/values.go internal/base/yamlfile/yamlfile.go
+//go:embed internal/base/yamlfile/documents.go internal/base/yamlfile/values.go internal/base/yamlfile/yamlfile.go
 //go:embed internal/base/zstdframe/zstdframe.go
 //go:embed internal/checkers/consensus/agreement.go internal/checkers/consensus/consensus.go internal/checkers/consensus/leaders.go internal/checkers/consensus/loglines.go internal/checkers/consensus/traces.go
 //go:embed internal/checkers/coverage/coverage.go internal/checkers/coverage/faults.go internal/checkers/coverage/integrity.go internal/checkers/coverage/silence.go internal/checkers/coverage/storage.go

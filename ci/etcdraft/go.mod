@@ -8,6 +8,9 @@ require (
 	google.golang.org/protobuf v1.36.12
 )
 
-require github.com/klauspost/compress v1.21.1 // indirect
+require (
+	github.com/klauspost/compress v1.21.1 // indirect
+	golang.org/x/text v0.45.0 // indirect
+)
 
 replace github.com/capsize-raft/capsize => ../..

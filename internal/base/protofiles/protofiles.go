@@ -6,7 +6,6 @@
 package protofiles
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -21,6 +20,8 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/descriptorpb"
+
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 const (
@@ -232,8 +233,8 @@ func (l *loader) read(file string) ([]byte, error) {
 		return nil, fmt.Errorf("%s: the files of the API are larger than %d MiB, which is the limit", file, MaxBytes>>20)
 	}
 	data, err := os.ReadFile(path)
-	if bytes.HasPrefix(data, []byte("\x1f\x8b")) || bytes.HasPrefix(data, []byte("\x28\xb5\x2f\xfd")) {
-		return nil, fmt.Errorf("%s is compressed: decompress it first", file)
+	if compression.Of(data) != compression.None {
+		return nil, fmt.Errorf("%s: %w", file, compression.ErrCompressed)
 	}
 	return data, err
 }

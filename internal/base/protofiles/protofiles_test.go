@@ -67,7 +67,6 @@ func binarySet(t testing.TB, text string) string {
 func TestAnAPIIsReadAsRepositoriesHaveIt(t *testing.T) {
 	for name, files := range map[string]texts{
 		"from Windows":     {"a.PROTO": "\ufeff" + strings.ReplaceAll(store, "\n", "\r\n")},
-		"carriage returns": {"a.proto": strings.ReplaceAll(store, "\n", "\r")},
 		"Latin-1":          {"a.proto": "// caf\xe9\n" + store},
 		"an edition":       {"a.proto": strings.Replace(store, `syntax = "proto3"`, `edition = "2023"`, 1)},
 		"a descriptor set": {"a.protoset": binarySet(t, describedStore)},
@@ -110,7 +109,8 @@ func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
 		"larger than 4 MiB":                       {"a.proto": strings.Repeat(" ", MaxBytes+1)},
 		"more than 1000 files":                    {"a.proto": imports.String()},
 		"100 levels of brackets":                  {"a.proto": "option (x) = " + strings.Repeat("{a:", 10_000)},
-		"UTF-16":                                  {"a.proto": "\xff\xfes\x00"},
+		"UTF-16":                                  {"a.proto": "s\x00"},
+		"carriage return":                         {"a.proto": strings.ReplaceAll(store, "\n", "\r")},
 		"is compressed":                           {"a.pb.gz": "\x1f\x8b\x08"},
 		"not a binary descriptor set":             {"a.pb": binarySet(t, describedStore)[:20]},
 		"it describes no file":                    {"a.pb": ""},

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // compile returns the descriptors of .proto files and of their imports.
@@ -122,12 +123,13 @@ func (c compilation) findImport(imported, importer string) (name string) {
 	return name
 }
 
-func parse(name string, text []byte) (result parser.Result, err error) {
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, fmt.Errorf("%s is binary or in UTF-16: save it as text in UTF-8", name)
+func parse(name string, data []byte) (result parser.Result, err error) {
+	text, err := usertext.Decode(data)
+	if err == nil {
+		err = usertext.Check(bytes.ToValidUTF8(text, nil)) // Like protoc, the parser accepts any encoding in a comment.
 	}
-	if bytes.IndexByte(text, '\n') < 0 { // The first comment would otherwise extend to the end of the file.
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if isNestedTooDeeply(text) {
 		return nil, fmt.Errorf("%s has more than %d levels of brackets, which is the limit", name, MaxDepth)
@@ -168,7 +170,7 @@ func parse(name string, text []byte) (result parser.Result, err error) {
 const latestEdition = "2023"
 
 // editionLine matches the first statement of a file if that states an edition, which is its group.
-var editionLine = lazy.Compile(`^\x{FEFF}?(?:\s|//.*\n|/\*(?s:.*?)\*/)*edition\s*=\s*["'](\d{4})["']`)
+var editionLine = lazy.Compile(`^(?:\s|//.*\n|/\*(?s:.*?)\*/)*edition\s*=\s*["'](\d{4})["']`)
 
 var commentOrString = lazy.Compile(`//.*|/\*(?s:.*?)(?:\*/|\z)|"(?:[^"\\\n]|\\.)*"?|'(?:[^'\\\n]|\\.)*'?`)
 

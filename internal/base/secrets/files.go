@@ -13,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/capsize-raft/capsize/internal/base/compression"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
@@ -33,9 +34,11 @@ func HideInFile(path string) error {
 	if strings.Contains(filepath.Base(path), ".jsonl") {
 		hide = hideInJSON
 	}
-	format := formatOf(file)
+	head := make([]byte, compression.MagicBytes)
+	n, _ := file.ReadAt(head, 0) // A shorter file is not compressed.
+	format := compression.Of(head[:n])
 	copyTo := func(to io.Writer) (changed bool, err error) {
-		text, err := format.open(io.NewSectionReader(file, 0, info.Size()))
+		text, err := format.NewReader(io.NewSectionReader(file, 0, info.Size()))
 		if err != nil {
 			return false, err
 		}
@@ -44,59 +47,25 @@ func HideInFile(path string) error {
 		return changed, err
 	}
 	changed, err := copyTo(io.Discard)
-	if !changed && format != uncompressed { // A node's data may merely begin like a compressed file.
+	if !changed && format != compression.None { // A node's data may merely begin like a compressed file.
 		return nil
 	}
 	if !changed {
 		return err
 	}
 	return files.Replace(path, info.Mode().Perm(), func(out io.Writer) error {
-		to, finish := format.create(out)
+		to, finish := compressor(format, out)
 		_, err := copyTo(to)
 		return errors.Join(err, finish())
 	})
 }
 
-// format is a kind of compression, which is named by the bytes with which its files begin.
-type format string
-
-const (
-	uncompressed format = ""
-	gzipped      format = "\x1f\x8b\x08"
-	zstandard    format = "\x28\xb5\x2f\xfd"
-)
-
-func formatOf(file io.ReaderAt) format {
-	head := make([]byte, len(zstandard))
-	_, _ = file.ReadAt(head, 0) // A shorter file is not compressed.
-	for _, f := range []format{gzipped, zstandard} {
-		if bytes.HasPrefix(head, []byte(f)) {
-			return f
-		}
-	}
-	return uncompressed
-}
-
-func (f format) open(file io.Reader) (io.ReadCloser, error) {
+func compressor(f compression.Format, file io.Writer) (to io.Writer, finish func() error) {
 	switch f {
-	case gzipped:
-		return gzip.NewReader(file)
-	case zstandard:
-		decoder, err := zstd.NewReader(file, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return nil, err
-		}
-		return decoder.IOReadCloser(), nil
-	}
-	return io.NopCloser(file), nil
-}
-
-func (f format) create(file io.Writer) (to io.Writer, finish func() error) {
-	switch f {
-	case gzipped:
+	case compression.Gzip:
 		encoder := gzip.NewWriter(file)
 		return encoder, encoder.Close
-	case zstandard:
+	case compression.Zstd:
 		encoder, _ := zstd.NewWriter(file, zstd.WithEncoderConcurrency(1)) // Only an invalid option fails.
 		return encoder, encoder.Close
 	}

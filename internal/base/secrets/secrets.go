@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // maxFileBytes is the size of the largest file with a secret. Linux passes no longer argument or variable than 128 KiB.
@@ -127,7 +128,7 @@ func Export(variables map[string]string, dir string, data any) error {
 	return err
 }
 
-// readFile returns the text of a file without the byte order mark and the last line end, which editors add.
+// readFile returns the text of a file without the last line end, which editors add.
 func readFile(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -135,16 +136,20 @@ func readFile(path string) (string, error) {
 	}
 	defer func() { _ = file.Close() }() // only read
 	data, err := io.ReadAll(io.LimitReader(file, maxFileBytes+1))
-	value := strings.TrimRight(strings.TrimPrefix(string(data), "\ufeff"), "\r\n")
-	switch {
-	case err != nil:
+	if err != nil {
 		return "", err
+	}
+	text, err := usertext.Decode(data)
+	value := strings.TrimRight(string(text), "\r\n")
+	switch {
 	case len(data) > maxFileBytes:
 		return "", fmt.Errorf("%s is larger than %d KiB", path, maxFileBytes>>10)
+	case err != nil:
+		return "", fmt.Errorf("%s: %w", path, err)
 	case value == "":
 		return "", fmt.Errorf("%s is empty", path)
 	case strings.Contains(value, "\x00"):
-		return "", fmt.Errorf("%s has zero bytes, as binary data and UTF-16 do: save the secret as UTF-8 text", path)
+		return "", fmt.Errorf("%s: %w", path, usertext.Check(text))
 	}
 	return value, nil
 }

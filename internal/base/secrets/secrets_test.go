@@ -40,7 +40,7 @@ func TestReferencesAreExpandedOnlyAfterTheyWereResolved(t *testing.T) {
 func TestAReferenceWithoutAValueNamesTheCause(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "empty"), "\n")
-	write(t, filepath.Join(dir, "wide"), "\xff\xfep\x00w\x00")
+	write(t, filepath.Join(dir, "wide"), "p\x00w\x00")
 	write(t, filepath.Join(dir, "large"), strings.Repeat("x", maxFileBytes+1))
 	for text, want := range map[string]string{
 		"secret(env:NOT_SET_ANYWHERE)": "is not set", "secret(file:absent)": "no such file", "secret(file:empty)": "is empty",

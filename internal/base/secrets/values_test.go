@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 // escapeAbove returns a spelling that writes each character beyond ASCII in a format, and quotes as JSON does.
@@ -222,9 +224,9 @@ func TestATraceLosesItsSecretsInEachFormatButKeepsItsWords(t *testing.T) {
 	Add("a role", "follower")
 	const text = `{"role":"follower","data":"invented-in-a-trace","note":"password follower"}` + "\n"
 	const want = `{"role":"follower","data":"REDACTED","note":"password REDACTED"}` + "\n"
-	for _, f := range []format{uncompressed, gzipped, zstandard} {
+	for _, f := range []compression.Format{compression.None, compression.Gzip, compression.Zstd} {
 		var packed bytes.Buffer
-		to, finish := f.create(&packed)
+		to, finish := compressor(f, &packed)
 		_, _ = io.WriteString(to, text) // A Buffer never fails.
 		_ = finish()
 		path := write(t, filepath.Join(t.TempDir(), "trace.jsonl"), packed.String())
@@ -232,7 +234,7 @@ func TestATraceLosesItsSecretsInEachFormatButKeepsItsWords(t *testing.T) {
 			t.Fatal(err)
 		}
 		data, _ := os.ReadFile(path)
-		from, err := f.open(bytes.NewReader(data))
+		from, err := f.NewReader(bytes.NewReader(data))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -37,7 +38,25 @@ func decode(text []byte, first *document) error {
 	if errors.Is(err, io.EOF) || err == nil && !first.hasContent {
 		return ErrEmpty
 	}
-	return err
+	return WithCharacter(err, text)
+}
+
+// WithCharacter adds to a syntax error the character at which the parser has stopped, or a non-breaking space before
+// it, because the user may not see them. It returns any other error as it is.
+func WithCharacter(err error, text []byte) error {
+	wrong, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok || wrong.Stage != yaml.ScannerStage && wrong.Stage != yaml.ParserStage {
+		return err
+	}
+	characters := bytes.Runes(text)
+	if wrong.Mark.Index >= len(characters) {
+		return err
+	}
+	before, _, hasSpace := strings.CutLast(string(characters[:wrong.Mark.Index+1]), "\u00a0")
+	if hasSpace {
+		return fmt.Errorf("%w (line %d has a non-breaking space)", err, 1+strings.Count(before, "\n"))
+	}
+	return fmt.Errorf("%w (at %q)", err, characters[wrong.Mark.Index])
 }
 
 // checkEnd returns an error if a further document follows. Empty documents do not count, because editors and templates
@@ -85,6 +104,9 @@ func (d *document) fill(decode func(any) error) error {
 	}
 	d.hasContent = true
 	if err := Expand(root.Node); err != nil {
+		return err
+	}
+	if err := checkSpaces(root.Node); err != nil {
 		return err
 	}
 	if d.checksValues {

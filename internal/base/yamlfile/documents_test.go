@@ -86,3 +86,22 @@ func TestAKeyThatOccursTwiceIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestACharacterThatLooksHarmlessIsNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"ü:\n\tb: 1\n":                         `(at '\t')`,
+		"a:\r\n  b: 1\r\n\tc: 1\r\n":           `(at '\t')`,
+		"```yaml\na: 1\n```\n":                 "(at '`')",
+		"a:\n\u00a0\u00a0b: 1\n":               "line 2 has a non-breaking space",
+		"a:\u00a01\nb: 2\n":                    "line 1 has a non-breaking space",
+		"a:\n  -\u00a0x\n":                     "line 2 has a non-breaking space",
+		"a:\n  b:\u00a01\n":                    "line 2 has a non-breaking space",
+		"a: |\n  ```\n  \tx\n  ```\n":          "",
+		"a: 5\u00a0km # \u00a0\nb: '\u00a0'\n": "",
+		"{\n\t\"a\": 1\n}\n":                   "",
+	} {
+		if err := Decode([]byte(text), new(map[string]any)); !hasText(err, want) {
+			t.Errorf("%q: %v, want %q", text, err, want)
+		}
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 )
 
 // IsNull reports whether a file has left out a value, or has written it as ~ or null.
@@ -51,6 +53,23 @@ func checkKeys(mapping *yaml.Node) error {
 		lines[key.Value] = key.Line
 		if IsNull(value) && value.Value == "" && key.Value != mayLackValue {
 			return emptyValue(key.Line, key.Value)
+		}
+	}
+	return nil
+}
+
+// joinedSyntax matches a value in which a non-breaking space stands where YAML needs an ordinary one.
+var joinedSyntax = lazy.Compile(`^(-|[\w-]+:)?\x{A0}`)
+
+// checkSpaces refuses an indentation, a key or an item that has become part of a value, because the text is still
+// valid YAML, but has another meaning than it appears to have.
+func checkSpaces(node *yaml.Node) error {
+	if node.Kind == yaml.ScalarNode && node.Style == 0 && joinedSyntax.MatchString(node.Value) {
+		return fmt.Errorf("line %d has a non-breaking space (U+00A0): replace it by an ordinary one", node.Line)
+	}
+	for _, child := range node.Content {
+		if err := checkSpaces(child); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -16,6 +16,9 @@ import (
 	"sync"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/capsize-raft/capsize/internal/base/compression"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // maxBytes is the size of the largest file. The longest one that Capsize writes is a schedule with 10,000 steps, which
@@ -28,12 +31,9 @@ const maxCopies = 1 << 20
 // Extension begins the top-level keys that are ignored.
 const Extension = "x-"
 
-var (
-	errTooLarge   = fmt.Errorf("the file is larger than %d MiB, which is the limit for YAML", maxBytes>>20)
-	errCompressed = errors.New("the file is compressed: decompress it first")
-)
+var errTooLarge = fmt.Errorf("the file is larger than %d MiB, which is the limit for YAML", maxBytes>>20)
 
-// Read is like [os.ReadFile], but refuses what [ReadAll] refuses. A pipe can be read only once, so Read remembers its
+// Read returns what [ReadAll] returns for the file at that path. A pipe can be read only once, so Read remembers its
 // text, and returns that to all later calls.
 func Read(path string) ([]byte, error) {
 	info, err := os.Stat(path)
@@ -83,20 +83,23 @@ func readFile(path string) ([]byte, error) {
 	return text, err
 }
 
-// ReadAll returns a text, unless it is compressed, too large, or no YAML only because of tabs, non-breaking spaces or
-// the fences of Markdown. It stops at the limit, so a pipe need not end.
+// ReadAll returns a text in UTF-8, unless it is compressed, too large, or in an unknown encoding. It stops at the
+// limit, so a pipe need not end.
 func ReadAll(r io.Reader) ([]byte, error) {
-	const gzip, zstd = "\x1f\x8b", "\x28\xb5\x2f\xfd"
-	text, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
+	data, err := io.ReadAll(io.LimitReader(r, maxBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
-	case bytes.HasPrefix(text, []byte(gzip)), bytes.HasPrefix(text, []byte(zstd)):
-		return nil, errCompressed
-	case len(text) > maxBytes:
+	case compression.Of(data) != compression.None:
+		return nil, compression.ErrCompressed
+	case len(data) > maxBytes:
 		return nil, errTooLarge
 	}
-	if err := checkPasted(string(text)); err != nil {
+	text, err := usertext.Decode(data)
+	if err != nil {
+		return nil, err
+	}
+	if err := usertext.CheckEncoding(text); err != nil {
 		return nil, err
 	}
 	return text, nil

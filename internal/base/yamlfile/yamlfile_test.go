@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 // endless is a pipe of comments that never ends.
@@ -31,10 +33,11 @@ func TestOnlyATextWithinTheLimitIsRead(t *testing.T) {
 	}{
 		{"nodes: 3", maxBytes, nil},
 		{"nodes: 3", maxBytes + 1, errTooLarge},
-		{"\x1f\x8b", 100, errCompressed},
-		{"\x28\xb5\x2f\xfd", 100, errCompressed},
+		{"\x1f\x8b\x08", 100, compression.ErrCompressed},
+		{"\x28\xb5\x2f\xfd", 100, compression.ErrCompressed},
 	} {
-		if err := errors.Join(os.WriteFile(path, []byte(c.beginning), 0o600), os.Truncate(path, c.size)); err != nil {
+		text := c.beginning + strings.Repeat(" ", int(c.size)-len(c.beginning))
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		_, err := Read(path)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 )
 
@@ -64,7 +65,10 @@ func decodeTLA(text []byte) (*tlaLine, error) {
 	if !bytes.Contains(text, []byte(`"nid"`)) || !bytes.Contains(text, []byte(`"conf"`)) {
 		return nil, nil
 	}
-	text = bytes.TrimPrefix(text, []byte("\uFEFF"))
+	text, err := usertext.Decode(text)
+	if err != nil {
+		return nil, err
+	}
 	var outer struct {
 		Event    json.RawMessage
 		TS, Time any

@@ -10,6 +10,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/capsize-raft/capsize/internal/base/compression"
 	"github.com/capsize-raft/capsize/internal/base/zstdframe"
 )
 
@@ -84,10 +85,10 @@ func (t *Text) divide() error {
 	s := t.source
 	err := errInOnePiece
 	switch s.format {
-	case plain:
+	case compression.None:
 		t.add(piece{size: s.size, file: s.file})
 		err = nil
-	case zstandard:
+	case compression.Zstd:
 		err = t.frames()
 	}
 	if errors.Is(err, errInOnePiece) {

@@ -20,6 +20,8 @@ import (
 	"path/filepath"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 // TailName is the suffix of a tail's file name.
@@ -39,15 +41,6 @@ func Find(dir string) string {
 	return ""
 }
 
-// format is the compression of a file.
-type format int
-
-const (
-	plain format = iota
-	gzipped
-	zstandard
-)
-
 // maxWindow bounds the memory that a zstd stream may demand. RFC 8878 (3.1.1.1.2) recommends this limit
 // to encoders.
 const maxWindow = 8 << 20
@@ -55,7 +48,7 @@ const maxWindow = 8 << 20
 // source is the files of a trace.
 type source struct {
 	path   string
-	format format
+	format compression.Format
 	file   *os.File
 	size   int64             // bytes of file to read
 	tail   *os.File          // nil: none
@@ -81,7 +74,7 @@ func (s *source) open(open Opener) (err error) {
 	if err := s.measure(); err != nil {
 		return err
 	}
-	if s.format != zstandard && s.size >= magicBytes {
+	if s.format != compression.Zstd && s.size >= compression.MagicBytes {
 		return nil // only zstd files have a tail
 	}
 	if s.tail, err = open(s.path + TailName); errors.Is(err, os.ErrNotExist) {
@@ -98,25 +91,13 @@ func (s *source) measure() (err error) {
 	if s.size, err = sizeOf(s.file); err != nil {
 		return err
 	}
-	s.format, err = formatOf(s.file)
-	return err
-}
-
-const magicBytes = 4 // at the start of a zstd frame
-
-func formatOf(file io.ReaderAt) (format, error) {
-	magic := make([]byte, magicBytes)
-	if n, err := file.ReadAt(magic, 0); err != nil && !errors.Is(err, io.EOF) {
-		return plain, err
-	} else if magic = magic[:n]; bytes.HasPrefix(magic, []byte{0x1f, 0x8b}) {
-		return gzipped, nil
+	head := make([]byte, compression.MagicBytes)
+	n, err := s.file.ReadAt(head, 0)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return err
 	}
-	frame := string(magic) == "\x28\xb5\x2f\xfd"
-	skipped := len(magic) == magicBytes && magic[0]&0xf0 == 0x50 && string(magic[1:]) == "\x2a\x4d\x18"
-	if frame || skipped {
-		return zstandard, nil
-	}
-	return plain, nil
+	s.format = compression.Of(head[:n])
+	return nil
 }
 
 func sizeOf(file *os.File) (int64, error) {
@@ -223,11 +204,11 @@ func (s *source) read(ctx context.Context) (io.ReadCloser, error) {
 	r := &reader{ctx: ctx, close: s.Close}
 	packed := bufio.NewReaderSize(io.NewSectionReader(s.file, 0, s.size), 64<<10)
 	switch s.format {
-	case plain:
+	case compression.None:
 		r.Reader = io.NewSectionReader(s.file, 0, s.size)
-	case gzipped:
+	case compression.Gzip:
 		r.Reader = &unzipped{packed: packed}
-	case zstandard:
+	case compression.Zstd:
 		decoder, err := zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
 		if err != nil {
 			s.Close()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/capsize-raft/capsize/internal/base/compression"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -136,7 +137,7 @@ func TestAStreamThatWasCutOffGivesAllThatWasFlushed(t *testing.T) {
 		stream, at := flushed(t, zipped, parts...)
 		for end := range stream {
 			got, err := readAll(t, file(t, "trace", stream[:end]))
-			if end < magicBytes { // nothing says yet what it is
+			if end < compression.MagicBytes { // nothing says yet what it is
 				continue
 			}
 			var want []byte

@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/json"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/docker/docker/client"
 	"github.com/docker/go-connections/tlsconfig"
+
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // endpoint is the address of an engine's API.
@@ -84,9 +85,9 @@ func existing(path string) string {
 }
 
 func readJSON(path string, into any) error {
-	data, err := os.ReadFile(path)
+	text, err := usertext.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	return json.Unmarshal(bytes.TrimPrefix(data, []byte("\ufeff")), into)
+	return json.Unmarshal(text, into)
 }

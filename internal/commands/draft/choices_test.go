@@ -201,7 +201,7 @@ func TestFilesAreReadAsTheirToolsReadThem(t *testing.T) {
 			`A: 'FILL-IN.*\s+B: b\n`, "",
 		},
 		"an empty value":   {variable + "== .env\nA=", `A: ''`, ""},
-		"carriage returns": {variable + "== .env\n# note\rA=a\rB=b", `A: a\n`, ""},
+		"lines of Windows": {variable + "== .env\n# note\r\nA=a\r\nB=b", `A: a\n`, ""},
 		"an override file": {
 			variable + "== compose.override.yml\nservices: {s1: &n {image: new}, s2: *n, s3: *n}", `image: new`, "",
 		},

@@ -6,12 +6,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/commands/draft/compose"
 )
 
@@ -77,7 +77,7 @@ func (w *writer) addConfig(c *cluster, target string, sources []string) bool {
 	var texts []string
 	for _, source := range sources {
 		text, err := compose.ReadText(source)
-		isText := utf8.ValidString(text) && !strings.Contains(text, "\x00") && !strings.Contains(text, "-----BEGIN")
+		isText := usertext.CheckEncoding([]byte(text)) == nil && !strings.Contains(text, "-----BEGIN")
 		if err != nil || !isText || len(text) > maxSettingBytes || !files.IsReallyBelow(source, w.repo.root) {
 			return false
 		}

@@ -122,7 +122,7 @@ func TestMalformedHugeAndCyclicFilesAreRefused(t *testing.T) {
 		{file + "services: {a: {image: a, enviroment: {}}}", "enviroment"},
 		{file + "services: {a: {extends: [b]}}", "compose.yaml: "},
 		{file + "services: {}", "no services"},
-		{file + "\x1f\x8b", "compressed"},
+		{file + "\x1f\x8b\x08", "compressed"},
 		{file + service + strings.Repeat("# padding\n", 110_000), "larger than 1 MiB"},
 		{file + services, "more than 200 services"},
 		{file + aliases + service, "more than 50000 values"},

@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"bytes"
-	"compress/gzip"
 	"fmt"
 	"io"
 	"maps"
@@ -14,8 +13,10 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/compression"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // maxConfigBytes is the size of all files in a ConfigMap, which has at most 1 MiB.
@@ -83,13 +84,17 @@ func isProgram(path string, data []byte) bool {
 		slices.Contains(programSuffixes, strings.ToLower(filepath.Ext(path)))
 }
 
-// readable returns the text of a file in which secrets can be found, also if it is in UTF-16 or compressed with gzip.
+// readable returns the text of a file in which secrets can be found, also if it is in UTF-16 or compressed.
 func readable(data []byte) string {
-	if compressed, err := gzip.NewReader(bytes.NewReader(data)); err == nil {
-		data, _ = io.ReadAll(io.LimitReader(compressed, int64(inputLimits.bytes))) // what is damaged helps nobody
+	if format := compression.Of(data); format != compression.None {
+		if content, err := format.NewReader(bytes.NewReader(data)); err == nil {
+			defer func() { _ = content.Close() }()                                  // only read
+			data, _ = io.ReadAll(io.LimitReader(content, int64(inputLimits.bytes))) // what is damaged helps nobody
+		}
 	}
-	if bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff")) {
-		data = bytes.ReplaceAll(data[2:], []byte{0}, nil) // names of secrets are in ASCII
+	text, err := usertext.Decode(data)
+	if err != nil { // Damaged UTF-16 can still have a secret, whose name is in ASCII.
+		return strings.ToValidUTF8(strings.ReplaceAll(string(data), "\x00", ""), "")
 	}
-	return string(bytes.ReplaceAll(data, []byte{0}, []byte("\n")))
+	return strings.ReplaceAll(string(text), "\x00", "\n")
 }

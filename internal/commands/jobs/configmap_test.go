@@ -32,6 +32,7 @@ func TestAConfigMapGetsNoFileWithASecret(t *testing.T) {
 		{"node.yaml", "port: 1\n# password: planted-value\n", refused},
 		{"node.yaml", "port: 1\n---\nargs: [--password, planted-value]\n", refused},
 		{"node.env.gz", gzipped("DB_PASSWORD=planted-value\n"), refused},
+		{"torn.env", "\xff\xfe" + strings.Join(strings.Split("DB_PASSWORD=planted-value\n", ""), "\x00"), refused},
 		{"wide.env", "\xff\xfe" + strings.Join(strings.Split("DB_PASSWORD=planted-value\n", ""), "\x00") + "\x00", refused},
 		{"node.key", "-----BEGIN EC PRIVATE KEY-----\n", refused},
 		{"start", "#!/bin/sh\nexec ./node --password=planted-value\n", inImage},

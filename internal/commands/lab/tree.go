@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
@@ -135,7 +136,7 @@ func (t tree) asModule(dir string) (texts map[string][]byte, isChanged bool, err
 			if i > 0 && strings.HasSuffix(file, "_test.go") {
 				continue
 			}
-			text, err := os.ReadFile(file)
+			text, err := usertext.ReadFile(file)
 			if err != nil {
 				return nil, false, err
 			}
@@ -146,7 +147,7 @@ func (t tree) asModule(dir string) (texts map[string][]byte, isChanged bool, err
 			isChanged = isChanged || rewritten != string(text)
 			name, _ := files.RestBelow(file, t.root)
 			// With this comment, the messages of the compiler and the stacks name the student's own file.
-			texts[name] = fmt.Appendf(nil, "//line %s:1:1\n%s", file, strings.TrimPrefix(rewritten, "\ufeff"))
+			texts[name] = fmt.Appendf(nil, "//line %s:1:1\n%s", file, rewritten)
 		}
 	}
 	return texts, isChanged, nil

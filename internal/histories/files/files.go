@@ -1,5 +1,5 @@
 // Package files reads histories in the files that people keep: of any format that Capsize knows, compressed or not, in
-// any encoding of Unicode, and the results of a Jepsen test. The content of a file decides the format, never its name.
+// UTF-8 or UTF-16, and the results of a Jepsen test. The content of a file decides the format, never its name.
 package files
 
 import (
@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen"
 	"github.com/capsize-raft/capsize/internal/histories/porcupinejson"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
@@ -46,7 +47,15 @@ type Reader struct {
 const OwnFormat = "Capsize's history.jsonl"
 
 // Scan is like the function [Scan], and also reports how it read the file.
-func (r Reader) Scan(path string, yield func(*histories.Event) error) (report reading.Report, err error) {
+func (r Reader) Scan(path string, yield func(*histories.Event) error) (reading.Report, error) {
+	report, err := r.scan(path, yield)
+	if unreadable, ok := errors.AsType[*usertext.Error](err); ok {
+		return report, unreadable // The parser has added its own line, but the text is checked ahead of it.
+	}
+	return report, err
+}
+
+func (r Reader) scan(path string, yield func(*histories.Event) error) (report reading.Report, err error) {
 	paths, err := inStore(path)
 	if err != nil {
 		return report, err
@@ -67,12 +76,12 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	if err != nil {
 		return report, err
 	}
-	defer text.close()
+	defer func() { _ = text.Close() }() // only read
 	head, err := text.peek()
 	if err != nil {
 		return report, err
 	}
-	watched := &watcher{text: text, progress: r.Progress}
+	watched := &watcher{text: usertext.Checked(text.Reader), stored: text.stored, progress: r.Progress}
 	reader := jepsen.Reader{Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut, Initial: r.Initial}
 	switch formatOf(head) {
 	case capsize:
@@ -87,6 +96,7 @@ func (r Reader) Scan(path string, yield func(*histories.Event) error) (report re
 	case jepsenJSON:
 		reader.Syntax = jepsen.JSON
 	case jepsenLog:
+		watched.text = text // A log may quote any output, so its reader checks only the lines with operations.
 		reader = jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest, Initial: r.Initial}
 	}
 	return reader.Scan(watched, yield)
@@ -110,8 +120,8 @@ func (r Reader) scanPorcupine(
 		if err != nil {
 			return report, fmt.Errorf("%s: %w", name, err)
 		}
-		defer text.close()
-		reader.Watches[name] = &watcher{text: text, progress: r.Progress}
+		defer func() { _ = text.Close() }() // only read
+		reader.Watches[name] = &watcher{text: usertext.Checked(text.Reader), stored: text.stored, progress: r.Progress}
 	}
 	return reader.Scan(operations, yield)
 }
@@ -227,5 +237,3 @@ func formatOf(head []byte) format {
 	}
 	return jepsenEDN
 }
-
-var errBinary = errors.New("the file is binary: want a text, or a text compressed by gzip or zstd")

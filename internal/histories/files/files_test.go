@@ -55,22 +55,20 @@ func wide(text string, high, low int) string {
 func TestOneHistoryIsReadFromEachKindOfFile(t *testing.T) {
 	const log = "2026-01-02 03:04:05,678{GMT}\tINFO\t[jepsen worker 0] jepsen.util: 0\t:%\t:write\t\"grün\"\n"
 	for name, text := range map[string]string{
-		"EDN":                              written,
-		"a vector":                         "; a comment\n[" + written + "]",
-		"gzip":                             zipped(t, written),
-		"zstd":                             zstandard(t, written),
-		"a byte-order mark":                "\ufeff" + written,
-		"gzip with a byte-order mark":      zipped(t, "\ufeff"+written),
-		"UTF-16":                           wide("\ufeff"+written, 1, 0),
-		"UTF-16, the high byte first":      wide("\ufeff"+written, 0, 1),
-		"UTF-16 without a byte-order mark": wide(written, 1, 0),
-		"lines of Windows":                 strings.ReplaceAll(written, "\n", "\r\n"),
-		"lines that end with a return":     strings.ReplaceAll("; a comment\n"+written, "\n", "\r"),
-		"history.txt with such lines":      "0\t:invoke\t:write\t\"grün\"\r0\t:ok\t:write\t\"grün\"\r",
-		"history.txt":                      "0\t:invoke\t:write\t\"grün\"\r\n0\t:ok\t:write\t\"grün\"\r\n",
-		"jepsen.log":                       "2026-01-02 03:04:05,678{GMT}\tINFO\t[main] jepsen.core: ready\n" + strings.Replace(log, "%", "invoke", 1) + strings.Replace(log, "%", "ok", 1),
-		"JSON":                             ` [ {"type":"invoke","f":"write","value":"grün","process":0}, {"type":"ok","f":"write","value":"grün","process":0}]`,
-		"lines of JSON":                    `{"type":"invoke","f":"write","value":"gr\u00fcn","process":0}` + "\n" + `{"process":0,"type":"ok","f":"write","value":"grün"}`,
+		"EDN":                                  written,
+		"a vector":                             "; a comment\n[" + written + "]",
+		"gzip":                                 zipped(t, written),
+		"zstd":                                 zstandard(t, written),
+		"a byte-order mark":                    "\ufeff" + written,
+		"gzip with a byte-order mark":          zipped(t, "\ufeff"+written),
+		"UTF-16":                               wide("\ufeff"+written, 1, 0),
+		"UTF-16, the high byte first":          wide("\ufeff"+written, 0, 1),
+		"lines of Windows":                     strings.ReplaceAll(written, "\n", "\r\n"),
+		"a log with a progress bar in Latin-1": "INFO  jepsen.db - 1%\r2% gr\xfcn\n" + strings.Replace(log, "%", "invoke", 1) + strings.Replace(log, "%", "ok", 1),
+		"history.txt":                          "0\t:invoke\t:write\t\"grün\"\r\n0\t:ok\t:write\t\"grün\"\r\n",
+		"jepsen.log":                           "2026-01-02 03:04:05,678{GMT}\tINFO\t[main] jepsen.core: ready\n" + strings.Replace(log, "%", "invoke", 1) + strings.Replace(log, "%", "ok", 1),
+		"JSON":                                 ` [ {"type":"invoke","f":"write","value":"grün","process":0}, {"type":"ok","f":"write","value":"grün","process":0}]`,
+		"lines of JSON":                        `{"type":"invoke","f":"write","value":"gr\u00fcn","process":0}` + "\n" + `{"process":0,"type":"ok","f":"write","value":"grün"}`,
 		"a compressed history.jsonl": zipped(t, `{"capsize":"history","version":1}`+"\n"+
 			`{"index":0,"time":0,"process":0,"type":"invoke","f":"write","value":"grün"}`+"\n"+`{"index":1,"time":0,"process":0,"type":"ok","f":"write","value":"grün"}`+"\n"),
 		"Porcupine's events": `[{"ClientId":0,"Kind":false,"Value":{"f":"write","value":"grün"},"Id":0}, {"ClientId":0,"Kind":true,"Value":{"type":"ok","value":"grün"},"Id":0}]`,
@@ -92,14 +90,18 @@ func TestOneHistoryIsReadFromEachKindOfFile(t *testing.T) {
 
 func TestOtherFilesAreRejectedWithTheReason(t *testing.T) {
 	for text, says := range map[string]string{
-		"\x7fELF\x02\x01\x01\x00\x00\x00":                               "binary",
-		zipped(t, written)[:40]:                                         "unexpected EOF",
-		`{"type":"invoke","f":"write","process":0,"value":oops}` + "\n": `"oops" is no value of JSON`,
-		"0\t:invoke\t:read\tnil\n0\t:okay\t:read\t1\n":                  "line 2: :type :okay",
-		"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t[1 2\n":                 "line 2",
-		"0\t:invoke\t:read\tnil\nx\t:invoke\t:write\t1\n":               "line 2: :process x",
-		written + "hello":                                               "line 3: symbol where an operation should be",
-		`[{"type":"began","process":0}]`:                                `line 1: :type "began"`,
+		"\x7fELF\x02\x01\x01\x00\x00\x00":                                    "binary",
+		wide(written, 1, 0):                                                  "UTF-16 without a byte order mark",
+		written + "; a comment\r" + written:                                  "line 3 has a carriage return",
+		written + strings.Repeat(" ", 1<<17) + "\"\xfc\"\n":                  "line 3 is not in UTF-8",
+		"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t1\r1\t:invoke\t:read\tnil\n": "line 2 has a carriage return",
+		zipped(t, written)[:40]:                                              "unexpected EOF",
+		`{"type":"invoke","f":"write","process":0,"value":oops}` + "\n":      `"oops" is no value of JSON`,
+		"0\t:invoke\t:read\tnil\n0\t:okay\t:read\t1\n":                       "line 2: :type :okay",
+		"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t[1 2\n":                      "line 2",
+		"0\t:invoke\t:read\tnil\nx\t:invoke\t:write\t1\n":                    "line 2: :process x",
+		written + "hello":                                                    "line 3: symbol where an operation should be",
+		`[{"type":"began","process":0}]`:                                     `line 1: :type "began"`,
 	} {
 		path := filepath.Join(t.TempDir(), "history")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 // No file makes Scan panic, and a text has the same events however it is compressed or encoded.
@@ -45,7 +46,8 @@ func FuzzScan(f *testing.F) {
 			return string(lines), err
 		}
 		want, wantErr := scan(data)
-		if len(data) == 0 || !utf8.Valid(data) || strings.ContainsAny(string(data), "\x00\ufeff") {
+		if len(data) == 0 || !utf8.Valid(data) || strings.ContainsAny(string(data), "\x00\ufeff\ufffd") ||
+			compression.Of(data) != compression.None {
 			return // it is compressed or encoded already
 		}
 		var zipped bytes.Buffer

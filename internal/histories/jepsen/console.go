@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
 
@@ -87,6 +88,8 @@ type console struct {
 
 	// ignored is the error of the first line that is neither an operation nor part of a message, but has an event.
 	ignored error
+	// unreadable is the error of [checkText], after which no line is read.
+	unreadable error
 
 	working bool   // the first worker of the test has started
 	line    []byte // the last one, as it is read
@@ -106,12 +109,16 @@ const (
 
 // Read returns io.EOF at the end of the test.
 func (c *console) Read(p []byte) (n int, err error) {
-	for n < len(p) && !c.hasNext {
+	for n < len(p) && !c.hasNext && c.unreadable == nil {
 		if len(c.unread) == 0 {
 			if c.ignored != nil && c.section == plainHistory {
 				return n, c.ignored
 			}
 			if !c.lines.Scan() || c.lines.Err() != nil { // an error may have cut the line
+				break
+			}
+			if err := checkText(c.number+1, c.lines.Bytes()); err != nil {
+				c.unreadable = err
 				break
 			}
 			c.add(c.lines.Bytes())
@@ -122,9 +129,25 @@ func (c *console) Read(p []byte) (n int, err error) {
 		n += copied
 	}
 	if n == 0 {
-		return 0, cmp.Or(c.lines.Err(), io.EOF)
+		return 0, cmp.Or(c.unreadable, c.lines.Err(), io.EOF)
 	}
 	return n, nil
+}
+
+// eventType matches the column with the type of an event.
+var eventType = lazy.Compile(`:(invoke|ok|fail|info)\s`)
+
+// checkText refuses a line in which an operation could be misread or lost. The rest of a log may have any bytes,
+// because it quotes the output of other programs, such as their progress bars.
+func checkText(number int, line []byte) error {
+	if usertext.Check(line) == nil { // This is much faster than the pattern.
+		return nil
+	}
+	found := eventType.FindIndex(line)
+	if found == nil {
+		return nil
+	}
+	return usertext.CheckFrom(number, line[found[0]:])
 }
 
 // add takes the next line of the log.

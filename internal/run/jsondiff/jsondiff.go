@@ -17,12 +17,12 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // Parse decodes a document. Several JSON values become an array, and so do the lines of any other text.
 func Parse(data []byte) (document any, isJSON bool) {
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder := json.NewDecoder(usertext.NewReader(bytes.NewReader(data)))
 	decoder.UseNumber()
 	var values []any
 	for {

@@ -33,7 +33,9 @@ func TestOnlyACheckThatCompletesWithoutOutputIsValid(t *testing.T) {
 		"crashes":    {`kill -9 $$`, 0, checkers.Unknown, "killed"},
 		"hangs":      {`sleep 600; true`, time.Millisecond, checkers.Unknown, "checks.mine.timeout"},
 		"background": {`sleep 600 &`, 0, checkers.Unknown, "left a process behind"},
-		"utf-16":     {`printf '\377\376a\000'`, 0, checkers.Unknown, "UTF-16"},
+		"utf-16":     {`printf '\377\376z\000z\000'`, 0, checkers.Invalid, "zz"},
+		"no mark":    {`printf 'a\000'`, 0, checkers.Unknown, "UTF-16"},
+		"damaged":    {`printf '\377\376a'`, 0, checkers.Unknown, "UTF-16"},
 		"many known": {`yes known | head -n 2000; echo new`, 0, checkers.Unknown, "may have a new finding"},
 	} {
 		t.Run(name, func(t *testing.T) {

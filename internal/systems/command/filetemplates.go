@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"os"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
 
@@ -89,7 +88,7 @@ func readTemplate(file clusters.File, maxBytes int) (fileTemplate, error) {
 		return fileTemplate{}, fmt.Errorf("%s: %w", where, err)
 	}
 	t := fileTemplate{File: file, text: string(data)}
-	if !utf8.ValidString(t.text) || strings.Contains(t.text, "\x00") {
+	if usertext.CheckEncoding(data) != nil {
 		return t, fmt.Errorf("%s: a template must be text in UTF-8: convert the file, or remove template: true", where)
 	}
 	t.template, err = parseTemplate(where, t.text)

@@ -10,6 +10,7 @@ import (
 	"mime"
 	"net/http"
 
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
@@ -30,7 +31,7 @@ func messagesOf(response *http.Response) func() (message, error) {
 	case response.StatusCode/100 != 2 || response.StatusCode == http.StatusNoContent:
 		return (&wholeBody{from: limited}).next
 	case mediaType == "text/event-stream":
-		return (&eventStream{limited: limited, from: bufio.NewReader(limited)}).next
+		return (&eventStream{limited: limited}).next
 	}
 	return (&jsonStream{limited: limited}).next
 }
@@ -50,22 +51,6 @@ func (b *wholeBody) next() (message, error) {
 	return message{data: data}, err
 }
 
-const byteOrderMark = "\ufeff"
-
-// skipByteOrderMark skips the mark at the beginning of a stream. It does not wait for more bytes than a message has.
-func skipByteOrderMark(from *bufio.Reader) error {
-	first, err := from.Peek(1)
-	if err != nil || first[0] != byteOrderMark[0] {
-		return err
-	}
-	start, _ := from.Peek(len(byteOrderMark)) // the next read reports a short stream
-	if string(start) != byteOrderMark {
-		return nil
-	}
-	_, err = from.Discard(len(byteOrderMark))
-	return err
-}
-
 // jsonStream has JSON values, with or without white space between them.
 type jsonStream struct {
 	limited *answers.Reader
@@ -74,11 +59,7 @@ type jsonStream struct {
 
 func (s *jsonStream) next() (message, error) {
 	if s.decoder == nil {
-		from := bufio.NewReader(s.limited)
-		if err := skipByteOrderMark(from); err != nil {
-			return message{}, err
-		}
-		s.decoder = json.NewDecoder(from)
+		s.decoder = json.NewDecoder(usertext.NewReader(s.limited))
 	}
 	s.limited.Reset()
 	var data json.RawMessage
@@ -95,18 +76,14 @@ func (s *jsonStream) next() (message, error) {
 // eventStream has server-sent events, as the HTML standard defines them.
 type eventStream struct {
 	limited *answers.Reader
-	from    *bufio.Reader
-	begun   bool
-	afterCR bool   // the last line ended with a carriage return, which a line feed may follow
-	id      string // an event without an ID has that of the one before
+	from    *bufio.Reader // nil before the first message
+	afterCR bool          // the last line ended with a carriage return, which a line feed may follow
+	id      string        // an event without an ID has that of the one before
 }
 
 func (s *eventStream) next() (message, error) {
-	if !s.begun {
-		s.begun = true
-		if err := skipByteOrderMark(s.from); err != nil {
-			return message{}, err
-		}
+	if s.from == nil {
+		s.from = usertext.NewReader(s.limited)
 	}
 	var data []byte // each line with a line feed
 	event := ""

@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requestid"
@@ -372,7 +373,7 @@ func (c *programClient) startProcess() (*clientProcess, error) {
 // listen passes on the program's lines until the process exits, or prints one that is longer than maxBytes.
 func (p *clientProcess) listen(maxBytes int) {
 	defer close(p.ended)
-	lines := bufio.NewScanner(p.Stdout)
+	lines := bufio.NewScanner(usertext.NewReader(p.Stdout))
 	lines.Buffer(nil, maxBytes+len("\n"))
 	for lines.Scan() {
 		p.answers <- slices.Clone(lines.Bytes())

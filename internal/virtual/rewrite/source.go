@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // source is a file that is being rewritten. Edits replace bytes within a line, so that lines keep their numbers.
@@ -205,7 +206,10 @@ func (s *source) write(path string, pkg *listed) error {
 		language = "go1.21"
 	}
 	edited := s.edited(s.file.FileStart, s.file.FileEnd, s.edits)
-	body := bytes.TrimPrefix(edited, []byte("\uFEFF"))
+	body, err := usertext.Decode(edited)
+	if err != nil {
+		return err
+	}
 	head := fmt.Sprintf("//go:build %s\n\n//line %s:1\n", language, s.path)
 	s.copies[s.path] = s.copyAt(path, len(head)+len(body)-len(edited))
 	return writeFile(path, fmt.Appendf(nil, "%s%s\n%s", head, body, &s.added))

@@ -1,20 +1,20 @@
 package openssh
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/agent"
+
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 const (
@@ -102,11 +102,11 @@ func (k *Keys) listAgent(ctx context.Context, socket string) (signers []ssh.Sign
 // readKeyFile returns what is known of a key, also with an error.
 func readKeyFile(path string) (*keyFile, error) {
 	file := &keyFile{path: path, public: readPublic(path + ".pub")}
-	data, err := os.ReadFile(path)
+	data, err := usertext.ReadFile(path)
 	if err != nil {
 		return file, err
 	}
-	file.data = bytes.TrimPrefix(data, []byte(byteOrderMark))
+	file.data = data
 	file.signer, err = ssh.ParsePrivateKey(file.data)
 	if signer, ok := decrypted.Load(string(file.data)); ok {
 		file.signer, err = signer.(ssh.Signer), nil
@@ -127,7 +127,7 @@ func readKeyFile(path string) (*keyFile, error) {
 
 // readPublic returns the public key or certificate in a file, or nil.
 func readPublic(path string) ssh.PublicKey {
-	data, _ := os.ReadFile(path) // such files are optional
+	data, _ := usertext.ReadFile(path) // such files are optional
 	key, _, _, _, err := ssh.ParseAuthorizedKey(data)
 	if err != nil {
 		return nil

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/crypto/ssh/knownhosts"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 const (
@@ -47,7 +47,7 @@ type entry struct {
 func ReadKnownHost(s Settings) (*KnownHost, error) {
 	var all []entry
 	for _, file := range s.KnownHostsFiles {
-		data, err := os.ReadFile(file)
+		data, err := usertext.ReadFile(file)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, fmt.Errorf("read the known hosts: %w", err)
 		}
@@ -78,7 +78,7 @@ func ReadKnownHost(s Settings) (*KnownHost, error) {
 }
 
 func parseEntries(file, text string) (entries []entry) {
-	for i, line := range strings.Split(strings.TrimPrefix(text, byteOrderMark), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		e, words := entry{known: knownhosts.KnownKey{Filename: file, Line: i + 1}}, strings.Fields(line)
 		if len(words) > 0 && (words[0] == authority || words[0] == revoked) {
 			e.marker, words = words[0], words[1:]

@@ -15,15 +15,16 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // NoConfig is the name of a configuration file that selects none, as in ssh -F none.
 const NoConfig = "none"
 
 const (
-	systemConfig  = "/etc/ssh/ssh_config"
-	configLimit   = 30 * time.Second // Match exec runs commands of the user
-	byteOrderMark = "\ufeff"
+	systemConfig = "/etc/ssh/ssh_config"
+	configLimit  = 30 * time.Second // Match exec runs commands of the user
 )
 
 // Destination is a host as the user names it. The configuration supplies an empty User or Port.
@@ -65,11 +66,11 @@ func Resolve(ctx context.Context, file string, d Destination, defaultUser string
 	}
 	text := fmt.Sprintf("Include %q\nInclude %s", own, systemConfig)
 	if file != "" {
-		data, err := os.ReadFile(file)
+		data, err := usertext.ReadFile(file)
 		if err != nil {
 			return Settings{}, fmt.Errorf("read the SSH configuration (--ssh-config): %w", err)
 		}
-		text = strings.TrimPrefix(string(data), byteOrderMark)
+		text = string(data)
 	}
 	// The first value of a key counts, so these lines are defaults.
 	known := filepath.Join(home(), ".ssh", "known_hosts")

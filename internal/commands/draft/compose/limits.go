@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 
 	"go.yaml.in/yaml/v4"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
+	"github.com/capsize-raft/capsize/internal/base/compression"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
@@ -27,7 +27,7 @@ const (
 var errExpandsTooFar = fmt.Errorf("with its aliases and variables it has more than %d values or %d MiB, which is the "+
 	"limit", maxValues, maxExpandedBytes>>20)
 
-// ReadText returns the text of a regular file of at most 1 MiB. It converts UTF-16, and removes a byte order mark.
+// ReadText returns the text of a regular file of at most 1 MiB.
 func ReadText(path string) (string, error) {
 	info, err := os.Stat(path)
 	switch {
@@ -38,12 +38,11 @@ func ReadText(path string) (string, error) {
 	case info.Size() > maxFileBytes:
 		return "", fmt.Errorf("%s is larger than %d MiB, which is the limit", filepath.Base(path), maxFileBytes>>20)
 	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return "", err
+	text, err := usertext.ReadFile(path)
+	if compression.Of(text) != compression.None {
+		return "", fmt.Errorf("%s: %w", filepath.Base(path), compression.ErrCompressed)
 	}
-	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), string(data))
-	return text, err
+	return string(text), err
 }
 
 // sizeCheck reads the files of a project before the library does, because the library has almost no limits.
@@ -79,7 +78,7 @@ func (c *sizeCheck) checkFile(path string) error {
 			return nil
 		}
 		if err != nil {
-			return err
+			return yamlfile.WithCharacter(err, data)
 		}
 		if err := c.checkDocument(document.Content[0], filepath.Dir(path)); err != nil {
 			return err

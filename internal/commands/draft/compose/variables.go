@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // variables provides the values for interpolation. While the library works, a secret or a missing value is a
@@ -82,7 +83,10 @@ func (v *variables) readFile(path string, into map[string]string) (found bool, e
 	if err != nil {
 		return false, err
 	}
-	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	if err := usertext.Check([]byte(text)); err != nil {
+		return false, fmt.Errorf("%s: %w", filepath.Base(path), err)
+	}
+	text = strings.ReplaceAll(text, "\r\n", "\n")
 	v.expandedBytes += len(text)
 	err = dotenv.ParseWithFormat(strings.NewReader(text), path, into, func(name string) (string, bool) {
 		value, isSet := into[name]

@@ -2,12 +2,11 @@ package machines
 
 import (
 	"bytes"
-	"compress/gzip"
 	"compress/zlib"
 	"errors"
 	"io"
 
-	"github.com/klauspost/compress/zstd"
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 // buffer keeps a snapshot unless it is too large. It never fails, so the application does not notice that.
@@ -47,18 +46,10 @@ func (b *buffer) content() []byte {
 }
 
 func decompressorOf(data []byte) (io.ReadCloser, error) {
-	switch source := bytes.NewReader(data); {
-	case bytes.HasPrefix(data, []byte("\x1f\x8b")):
-		return gzip.NewReader(source)
-	case bytes.HasPrefix(data, []byte("\x28\xb5\x2f\xfd")):
-		decoder, err := zstd.NewReader(source, zstd.WithDecoderConcurrency(1))
-		if err != nil {
-			return nil, err
-		}
-		return decoder.IOReadCloser(), nil
-	default:
-		return zlib.NewReader(source)
+	if format := compression.Of(data); format != compression.None {
+		return format.NewReader(bytes.NewReader(data))
 	}
+	return zlib.NewReader(bytes.NewReader(data))
 }
 
 // copyingReader keeps what it reads. It reads nothing after an error, because dragonboat's reader returns further bytes
