@@ -340,6 +340,6 @@ func listTests(out io.Writer, matrix *nightly.Matrix, flags nightFlags) error {
 	}
 	_, err = fmt.Fprintf(out,
 		"%s with a total time limit of %s; %s skipped, not supported by the system\n",
-		reports.Plural(len(tests), "test"), total, reports.Plural(leftOut, "combination"))
+		words.Plural(len(tests), "test"), total, words.Plural(leftOut, "combination"))
 	return err
 }

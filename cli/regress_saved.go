@@ -18,10 +18,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // savedTests is the directory of a project's regression tests, in the root of its repository.
@@ -60,7 +60,7 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 		return err
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "This runs %s in %s, and expects the bugs to be absent.\n",
-		reports.Plural(len(tests), "saved test"), flags.corpus)
+		words.Plural(len(tests), "saved test"), flags.corpus)
 	suite := repeat.Suite{Corpus: flags.corpus, Runs: flags.runs, Repeat: flags.repeat, Out: textOutput(cmd)}
 	suite.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
 		return runInChild(cmd, plan, flags.verbose, command...)

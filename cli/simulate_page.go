@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -48,7 +49,7 @@ func searchOf(
 		e.Coverage = *r.Coverage
 	}
 	if r.Scripts > 0 {
-		e.Notes = append(e.Notes, reports.Plural(int(r.Scripts), "seed")+" first ran the script of a rule, or random moves")
+		e.Notes = append(e.Notes, words.Plural(int(r.Scripts), "seed")+" first ran the script of a rule, or random moves")
 	}
 	if r.Error != "" {
 		e.Notes = append(e.Notes, reports.Lines(r.Error))

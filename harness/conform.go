@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
@@ -113,7 +114,7 @@ func (r *run) saveLogs(ctx context.Context, d *deploy.Deployment, runs string) s
 			continue
 		}
 		path := filepath.Join(dir, node+".log")
-		saveErr := errors.Join(rundir.MakeRuns(runs), os.MkdirAll(dir, 0o755), rundir.WriteFile(path, []byte(log.String())))
+		saveErr := errors.Join(rundir.MakeRuns(runs), os.MkdirAll(dir, 0o755), files.WriteFile(path, []byte(log.String())))
 		if saveErr != nil {
 			r.progress.Say("the log of %s cannot be saved: %v", node, saveErr)
 			continue

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -12,7 +13,7 @@ import (
 func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: mustResolve(t, DefaultPlan())}
 	r.plan.Runs, r.plan.NodeBinary, r.plan.UpgradeTo, r.plan.Seed = "/ci/runs", "/ci/bin/node", "v2", 7
-	if err := errors.Join(r.plan.Save(r.Dir.Plan()), rundir.WriteFile(r.Dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
+	if err := errors.Join(r.plan.Save(r.Dir.Plan()), files.WriteFile(r.Dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
 		t.Fatal(err)
 	}
 	var report reports.Run
@@ -25,7 +26,7 @@ func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 			t.Errorf("%s:\n%s", file.Key, file.Value)
 		}
 	}
-	if err := errors.Join(rundir.WriteFile(r.Dir.Plan(), []byte(report.Inputs[0].Value)), rundir.WriteFile(r.Dir.Schedule(), nil)); err != nil {
+	if err := errors.Join(files.WriteFile(r.Dir.Plan(), []byte(report.Inputs[0].Value)), files.WriteFile(r.Dir.Schedule(), nil)); err != nil {
 		t.Fatal(err)
 	}
 	if plan, err := LoadPlan(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -78,6 +79,6 @@ func copyPictures(from string, to Directory) error {
 		if err != nil {
 			return err
 		}
-		return rundir.WriteFile(target, data)
+		return files.WriteFile(target, data)
 	})
 }

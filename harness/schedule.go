@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // faults returns the schedule that the plan asks for: the steps of a file, or random steps to generate.
@@ -220,7 +220,7 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 		return complete, err
 	}
 	if len(complete.Steps) > 0 {
-		r.progress.Say("%s planned", reports.Plural(len(complete.Steps), "fault"))
+		r.progress.Say("%s planned", words.Plural(len(complete.Steps), "fault"))
 	}
 	return complete, complete.Save(r.Dir.Schedule())
 }

@@ -187,7 +187,7 @@ func (r *run) supervise(ctx context.Context, task supervisedTask, complete nemes
 	}
 	result, err := runSupervised(ctx, j)
 	if info, statErr := os.Stat(r.Dir.History()); statErr != nil || info.Size() == 0 { // it has ended before the clients
-		err = errors.Join(err, rundir.WriteFile(r.Dir.History(), empty))
+		err = errors.Join(err, files.WriteFile(r.Dir.History(), empty))
 	}
 	if err != nil {
 		return result.Elapsed, err

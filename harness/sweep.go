@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -111,7 +112,7 @@ func (r *SweepResult) verdict() tally.Verdict {
 		t.Interrupt()
 	}
 	if r.Replaced > 0 {
-		t.LeaveOut("the drawn tests of " + reports.Plural(int(r.Replaced), "seed") + ", which were undecided, so the test " +
+		t.LeaveOut("the drawn tests of " + words.Plural(int(r.Replaced), "seed") + ", which were undecided, so the test " +
 			"with the defaults ran instead")
 	}
 	return t.Verdict()

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
@@ -193,7 +194,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
 		r.Note("%s has the stacks of the running nodes at the first check that failed or timed out", name)
-		r.reportProblem(rundir.WriteFile(filepath.Join(string(r.Dir), name), []byte(result.Stacks)))
+		r.reportProblem(files.WriteFile(filepath.Join(string(r.Dir), name), []byte(result.Stacks)))
 	}
 	switch {
 	case result.Node != "":

@@ -48,7 +48,7 @@ func describeLoss(loss disk.Loss) string {
 	if loss == (disk.Loss{}) {
 		return ", and its disk kept everything that it had written"
 	}
-	files := cmp.Or(loss.Where, fmt.Sprintf("%d files", loss.Files)) // an older agent names none
+	files := cmp.Or(loss.Where, fmt.Sprintf("%d files", loss.Files)) // Removed files have no names.
 	result := fmt.Sprintf(", lost %d bytes in %s", loss.Bytes, files)
 	if loss.Names > 0 {
 		result += fmt.Sprintf(" and %d changes of names", loss.Names)

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // figures returns the summary of a result for a terminal, and a table that belongs below it. Only the coverage of the
@@ -77,7 +78,7 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table stri
 func (r *Run) effectiveFaults(effective int) string {
 	e := checkers.Find[*checkers.FaultsEvidence](r.Results...)
 	if e == nil || e.Planned <= effective {
-		return Plural(effective, "fault") + " took effect"
+		return words.Plural(effective, "fault") + " took effect"
 	}
 	// The evidence also counts a fault as skipped that another one has ended early, but the table has such a fault.
 	skipped, late := 0, 0

@@ -14,9 +14,6 @@ func Words() template.FuncMap {
 	return template.FuncMap{"clock": clock, "count": grouped, "duration": duration, "plural": plural, "sign": sign}
 }
 
-// Plural writes a count with its noun: 1 fault, 2 faults.
-func Plural(n int, noun string) string { return plural(n, noun) }
-
 // Duration writes a duration with two or three digits.
 func Duration(d time.Duration) string { return duration(d) }
 

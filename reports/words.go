@@ -2,7 +2,6 @@ package reports
 
 import (
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -12,27 +11,6 @@ import (
 
 // clock writes a time of the run as the checkers' explanations do.
 func clock(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
-
-// grouped writes a count with separators: 1,204,331.
-func grouped(n int) string {
-	digits := strconv.Itoa(n)
-	start := 0
-	if n < 0 {
-		start = 1
-	}
-	for i := len(digits) - 3; i > start; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	return digits
-}
-
-// plural writes a count with its noun: 1 fault, 2 faults.
-func plural(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return grouped(n) + " " + noun + "s"
-}
 
 // describe returns a short form of an operation: "write 5", "read → 5", "cas 5 → 6".
 func describe(op histories.Operation) string {
@@ -110,7 +88,9 @@ func plainDuration(d time.Duration) string {
 var (
 	capitalized = words.Capitalized
 	duration    = words.Duration
+	grouped     = words.Grouped
 	oneLine     = words.OneLine
+	plural      = words.Plural
 	printable   = words.Printable
 	safeLine    = words.SafeLine
 	short       = words.Short

@@ -112,5 +112,5 @@ func quoted(text string) string {
 	if words.IsPlain(text) {
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return words.SingleQuoted(text)
 }

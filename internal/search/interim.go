@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -67,7 +68,7 @@ func (l *ledger) interimResult() *reports.Exploration {
 	}
 	result.InProgress = true
 	if len(result.Failures) == 0 {
-		result.Headline = "No violation in " + reports.Plural(result.Tests, "test")
+		result.Headline = "No violation in " + words.Plural(result.Tests, "test")
 	}
 	result.Headline += " so far, after " + inSeconds(result.Spent) + l.ofLimit()
 	for i := range result.Failures {

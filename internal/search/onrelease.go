@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -262,7 +263,7 @@ func (o *origin) String() string {
 	text := "the release " + o.release + " " + o.describeSameTest()
 	if o.Variants() > 0 {
 		text += fmt.Sprintf("; of %s, the working copy fails %d in this way and the release %d",
-			reports.Plural(o.Variants(), "variant"), o.Copy.Failed, o.Release.Failed)
+			words.Plural(o.Variants(), "variant"), o.Copy.Failed, o.Release.Failed)
 	}
 	switch {
 	case o.provesNew():

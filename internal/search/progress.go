@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -54,11 +55,11 @@ func (l *ledger) progressLine() string {
 	if l.result.Calibration == nil && l.hasCalibration {
 		return line + "calibrating"
 	}
-	counts := []string{reports.Plural(l.tally.Tests(), "test"), reports.Plural(l.coverage.FaultCount(), "fault")}
+	counts := []string{words.Plural(l.tally.Tests(), "test"), words.Plural(l.coverage.FaultCount(), "fault")}
 	if l.coverage.Elections > 0 { // Otherwise the system may just not report its leaders.
-		counts = append(counts, reports.Plural(l.coverage.Elections, "election"))
+		counts = append(counts, words.Plural(l.coverage.Elections, "election"))
 	}
-	counts = append(counts, reports.Plural(l.coverage.States, "state"), reports.Plural(len(l.result.Failures), "failure"))
+	counts = append(counts, words.Plural(l.coverage.States, "state"), words.Plural(len(l.result.Failures), "failure"))
 	return line + strings.Join(counts, ", ")
 }
 

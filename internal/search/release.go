@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
@@ -306,11 +307,11 @@ func (r *releaseComparison) describeComparisons(release string, took time.Durati
 			continue
 		}
 		difference := fmt.Sprintf("%q occurs in %d of %s with the working copy, but in %d with the release %s",
-			c.entry.Title(), c.Copy.Failed, reports.Plural(c.Variants(), "variant"), c.Release.Failed, release)
+			c.entry.Title(), c.Copy.Failed, words.Plural(c.Variants(), "variant"), c.Release.Failed, release)
 		r.ledger.note("a finding does not count as known: %s", difference)
 		r.ledger.tally.Obstruct(harness.StatusUnknown, "A known finding may be new: "+difference)
 	}
 	r.ledger.note("the release %s failed %d of %s with known findings too; the comparison took %s, with %s of the others",
-		release, shared, reports.Plural(repeated, "repeated test"), reports.Duration(took),
-		reports.Plural(variants, "variant"))
+		release, shared, words.Plural(repeated, "repeated test"), reports.Duration(took),
+		words.Plural(variants, "variant"))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -135,7 +136,7 @@ func (c *conclusion) whyRulesFallShort() string {
 	})
 	switch {
 	case c.subject.TriesAllRules && len(untried) > 0:
-		return "Stopped early, before " + reports.Plural(len(untried), "rule") + " had been tried"
+		return "Stopped early, before " + words.Plural(len(untried), "rule") + " had been tried"
 	case mustReach && !counted.IsEnough():
 		return "Too few rules were reached"
 	case len(c.undecidedRules) > 0:
@@ -224,6 +225,6 @@ func (c *conclusion) noteRulesLeft() {
 	left := lists.Filter(c.ledger.result.Rules, func(line reports.Rule) bool { return line.NotTried })
 	if len(left) > 0 {
 		names := lists.Join(left, " ", func(line reports.Rule) string { return line.Name })
-		c.ledger.note("the budget was too short for %s: %s", reports.Plural(len(left), "rule"), names)
+		c.ledger.note("the budget was too short for %s: %s", words.Plural(len(left), "rule"), names)
 	}
 }

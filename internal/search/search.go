@@ -27,6 +27,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
@@ -185,7 +186,7 @@ func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
 
 // runTests calibrates, and runs tests until the budget is used up.
 func (s *search) runTests(ctx context.Context) error {
-	concurrent := reports.Plural(s.options.Parallel, "test") + " at a time"
+	concurrent := words.Plural(s.options.Parallel, "test") + " at a time"
 	if s.followsLoad {
 		concurrent += ", and more while the machine has room"
 	}
@@ -439,10 +440,10 @@ func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
 // describeLimit describes when the search ends at the latest.
 func (s *search) describeLimit() string {
 	if s.subject.OnlyRules != nil {
-		return reports.Plural(len(s.subject.OnlyRules), "rule")
+		return words.Plural(len(s.subject.OnlyRules), "rule")
 	}
 	if s.subject.Tests > 0 {
-		return reports.Plural(s.subject.Tests, "test")
+		return words.Plural(s.subject.Tests, "test")
 	}
 	if s.subject.TriesAllRules {
 		return inSeconds(s.subject.Budget) + ", or longer if the rules need it"

@@ -2,10 +2,11 @@
 package files
 
 import (
+	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 )
 
@@ -39,11 +40,29 @@ func TailOf(file *os.File, from, maxBytes int64) (string, error) {
 // Replace lets write fill a temporary file, and renames that to path. So no process sees an incomplete file, and a
 // program that runs from the old file keeps it.
 func Replace(path string, mode os.FileMode, write func(io.Writer) error) error {
-	out, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".new*")
+	return replace(path, 0o600, func(out *os.File) error { return errors.Join(write(out), out.Chmod(mode)) })
+}
+
+// WriteFile replaces a file atomically, so that a full disk never leaves a part of it. Several processes may write the
+// same file at once. Unlike [Replace], it respects the user's umask.
+func WriteFile(path string, data []byte) error {
+	err := replace(path, 0o644, func(out *os.File) error {
+		_, err := out.Write(data)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	return nil
+}
+
+// replace fills a new file, which it creates with a mode before the umask, and then renames it to path.
+func replace(path string, mode os.FileMode, write func(*os.File) error) error {
+	out, err := os.OpenFile(path+".new"+rand.Text()[:10], os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(write(out), out.Chmod(mode), out.Close()); err == nil {
+	if err = errors.Join(write(out), out.Close()); err == nil {
 		err = os.Rename(out.Name(), path)
 	}
 	if err != nil {

@@ -5,6 +5,7 @@ package words
 import (
 	"fmt"
 	"runtime"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -113,8 +114,11 @@ func Shell(text string) string {
 		}
 		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
 	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	return SingleQuoted(text)
 }
+
+// SingleQuoted returns a text as one word of a POSIX shell, on whichever system this program runs.
+func SingleQuoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // IsPlain reports whether a text is one word that needs no quotes.
 func IsPlain(text string) bool { return plainWord.MatchString(text) }
@@ -126,12 +130,26 @@ func IsPlainLink(text string) bool { return plainLink.MatchString(text) }
 
 var plainLink = lazy.Compile(`^https?://[A-Za-z0-9./#?=&%~_:+,@()\[\]-]+$`)
 
-// Plural returns a number with a regular noun, as in "1 rule" and "2 rules".
+// Grouped writes a count with separators, as in 1,204,331. It does not use package message of golang.org/x/text, whose
+// tables of all languages would be linked into the agent and into every test that imports package simulation.
+func Grouped(n int) string {
+	digits := strconv.Itoa(n)
+	start := 0
+	if n < 0 {
+		start = 1
+	}
+	for i := len(digits) - 3; i > start; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	return digits
+}
+
+// Plural returns a number with a regular noun, as in "1 rule" and "2,000 rules".
 func Plural(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return Grouped(n) + " " + noun + "s"
 }
 
 // MaxTitle is the number of characters in the longest title of a failure.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/procstat"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 const (
@@ -51,7 +52,7 @@ func Remove(ctx context.Context, sh Shell, run, dir string) error {
 		func() error { return stopProcesses(ctx, sh, run, dir) },
 		func() error { return removeTables(ctx, sh, run) },
 		func() error { return unmountLayers(ctx, sh, dir) },
-		func() error { _, err := sh(ctx, "rm -rf -- "+Quote(dir)); return err },
+		func() error { _, err := sh(ctx, "rm -rf -- "+words.SingleQuoted(dir)); return err },
 	} {
 		if err := step(); err != nil {
 			return fmt.Errorf("remove %s: %w", dir, err)
@@ -159,7 +160,7 @@ func within(file, dir string) bool { return file == dir || strings.HasPrefix(fil
 
 // cgroupsOf returns a command that lists a run's cgroups, inner ones first.
 func cgroupsOf(run string) string {
-	return "find /sys/fs/cgroup -depth -type d -name " + Quote("capsize-"+run+"-*") + " 2>/dev/null"
+	return "find /sys/fs/cgroup -depth -type d -name " + words.SingleQuoted("capsize-"+run+"-*") + " 2>/dev/null"
 }
 
 // thawCommand returns a command that thaws a run's cgroups.
@@ -223,7 +224,7 @@ func unmountLayers(ctx context.Context, sh Shell, dir string) error {
 		return fmt.Errorf("another file system is mounted at %s: unmount it first", foreign[0])
 	}
 	for _, layer := range layers {
-		if _, err := sh(ctx, "umount -l -- "+Quote(layer)); err != nil {
+		if _, err := sh(ctx, "umount -l -- "+words.SingleQuoted(layer)); err != nil {
 			return fmt.Errorf("unmount a disk layer: %w", err)
 		}
 	}
@@ -257,6 +258,3 @@ func parseMounts(text, dir string) (layers, foreign []string) {
 func unescape(s string) string {
 	return strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`).Replace(s)
 }
-
-// Quote quotes a word for sh.
-func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Attach starts a program in the run's directory, in a separate session on the host's connection.
@@ -72,7 +72,8 @@ func (s *session) start(argv []string) error {
 	}
 	// Under sudo the shell does not lead its process group (field 5 of proc_pid_stat(5)).
 	return h.start(&s.script, "group=$$; [ -r /proc/$$/stat ] && read -r _ _ _ _ group _ </proc/$$/stat; cd "+
-		remains.Quote(h.dir)+" && { echo $group > "+remains.Quote(s.pid)+"; exec "+lists.Join(argv, " ", remains.Quote)+"; }")
+		words.SingleQuoted(h.dir)+" && { echo $group > "+words.SingleQuoted(s.pid)+
+		"; exec "+lists.Join(argv, " ", words.SingleQuoted)+"; }")
 }
 
 func (s *session) wait() {
@@ -127,7 +128,7 @@ func (s *session) kill() error {
 		return s.script.Signal(ssh.SIGKILL)
 	}
 	_, err := s.host.output(context.Background(), callLimit, new(script),
-		"kill -s KILL -- -$(cat "+remains.Quote(s.pid)+")")
+		"kill -s KILL -- -$(cat "+words.SingleQuoted(s.pid)+")")
 	if err != nil {
 		return fmt.Errorf("kill %s on %s: %w", s.program, s.host.machine.Node, err)
 	}

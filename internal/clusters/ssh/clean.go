@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/remains"
 )
 
@@ -26,8 +27,8 @@ const cleanLimit = time.Minute // for the remains of all runs on a host
 // that creates the directory also holds the mark, so there is no time in between.
 func (h *host) claim() (made bool, err error) {
 	s := new(script) // the end of its input ends the shell
-	dir := remains.Quote(h.dir)
-	if err := h.start(s, "mkdir -p -- "+remains.Quote(path.Dir(h.dir))+" && { [ ! -e "+dir+
+	dir := words.SingleQuoted(h.dir)
+	if err := h.start(s, "mkdir -p -- "+words.SingleQuoted(path.Dir(h.dir))+" && { [ ! -e "+dir+
 		" ] || { echo it exists already, so it belongs to another run >&2; false; }; } && "+
 		"mkdir -- "+dir+" && echo made && cd -- "+dir+" && echo $$ > "+claimFile+
 		" && echo claimed && exec cat"); err != nil {
@@ -151,7 +152,7 @@ type claimed struct {
 // process ID in its mark, and the working directory of that process. It fails on a host without
 // /proc.
 func listClaims(root string) string {
-	return "cd -- " + remains.Quote(root) +
+	return "cd -- " + words.SingleQuoted(root) +
 		" 2>/dev/null || exit 0; [ -d /proc/self ] || { echo it has no /proc >&2; exit 1; }; " +
 		`root=$(pwd -P); for dir in *; do [ -d "$dir" ] || continue; pid=$(cat "$dir/` + claimFile + `" 2>/dev/null); ` +
 		`printf '%s\t%s\t%s\n' "$root/$dir" "$pid" "$(readlink "/proc/${pid:-0}/cwd")"; done`

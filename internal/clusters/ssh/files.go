@@ -18,7 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // stallLimit is the time that a transfer may make no progress, for example on a disk that hangs. A
@@ -45,7 +45,7 @@ func (h *host) openFiles(ctx context.Context) (*sftp.Client, error) {
 	}
 	files, err := withTimeout(ctx, h, callLimit, func(context.Context) (*sftp.Client, error) {
 		s := new(script)
-		if err := h.start(s, "exec "+remains.Quote(server)); err != nil {
+		if err := h.start(s, "exec "+words.SingleQuoted(server)); err != nil {
 			return nil, err
 		}
 		return h.newFiles(s.out, s.in)

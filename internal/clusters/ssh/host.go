@@ -18,7 +18,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 const (
@@ -251,7 +251,7 @@ func (h *host) removeDir(ctx context.Context) error {
 	if !h.made {
 		return nil
 	}
-	_, err := h.shell(ctx, "rm -rf -- "+remains.Quote(h.dir))
+	_, err := h.shell(ctx, "rm -rf -- "+words.SingleQuoted(h.dir))
 	if err != nil {
 		return fmt.Errorf("remove %s on %s: %w; the next run on that host or checker clean --hosts removes it",
 			h.dir, h.machine.Node, err)

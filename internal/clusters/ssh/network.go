@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // reachLimit is the time for a connection or a datagram to arrive. TCP sends three times in it.
@@ -112,7 +112,7 @@ func (t *networkTest) listen(ctx context.Context, h *host, hosts []*host) {
 		networkScript, t.token, h.bound.String(), strconv.Itoa(t.Preflight.ProbePort), strings.Join(ports, ","),
 		strings.Join(peers, ","),
 	} {
-		command.WriteString(" " + remains.Quote(word))
+		command.WriteString(" " + words.SingleQuoted(word))
 	}
 	l := t.listeners[h]
 	_, err := withTimeout(ctx, h, callLimit, func(context.Context) (struct{}, error) {

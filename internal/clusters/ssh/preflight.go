@@ -14,7 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Preflight describes what a run needs of its hosts. The hosts are checked in parallel, before
@@ -151,7 +151,7 @@ func (h *host) inspect(ctx context.Context, options ConnectOptions) error {
 			h.note("remove the remains of killed runs: %v", err)
 		}
 	}
-	output, err := h.shell(ctx, "set -- "+remains.Quote(h.dir)+"\n"+inspectScript)
+	output, err := h.shell(ctx, "set -- "+words.SingleQuoted(h.dir)+"\n"+inspectScript)
 	if err != nil {
 		return h.errorf("inspect the host: %w", err)
 	}

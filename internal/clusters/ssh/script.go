@@ -12,7 +12,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/clusters/remains"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // launcher is the only command that a login shell sees. It means the same in sh, csh and fish,
@@ -86,7 +86,7 @@ func (h *host) start(s *script, text string) (err error) {
 	}
 	sudo := h.sudo.Load()
 	if sudo { // sudo removes the variable, which has the address of the clients for the agent
-		text = "export SSH_CONNECTION=" + remains.Quote(h.account.one("connection")) + "\n" + text
+		text = "export SSH_CONNECTION=" + words.SingleQuoted(h.account.one("connection")) + "\n" + text
 	}
 	if err = s.start(text, sudo); err != nil {
 		_ = s.Close() // the first error is more useful

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
@@ -57,7 +58,7 @@ func (r *Results) Exploration(changed *changes.Set, interrupted bool) (*reports.
 	}
 	sum.Conclude(all)
 	all.Notes = append(all.Notes, fmt.Sprintf("the results are from %s; states and kinds of log lines are the most that "+
-		"one of them reached", reports.Plural(len(r.parts), "worker")))
+		"one of them reached", words.Plural(len(r.parts), "worker")))
 	return all, sum.Absorb(all, publish.Exploration(r.runs, all))
 }
 

@@ -218,7 +218,7 @@ func (r *run) progressLine() string {
 		problem = cmp.Or(problem, w.problem)
 	}
 	line := fmt.Sprintf("%s: %d of %s running, %d ended; %s, %s", time.Since(r.began).Truncate(time.Second), running,
-		reports.Plural(len(r.workers), "worker"), ended, reports.Plural(done, r.Unit), reports.Plural(findings, "finding"))
+		words.Plural(len(r.workers), "worker"), ended, words.Plural(done, r.Unit), words.Plural(findings, "finding"))
 	if problem := cmp.Or(problem, r.problem); problem != "" {
 		line += "; " + words.OneLine(reports.Lines(problem))
 	}

@@ -13,10 +13,10 @@ import (
 	"io"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Job is a command for workers.
@@ -97,7 +97,7 @@ func (r *run) execute(ctx context.Context, image string) error {
 		}
 		return fmt.Errorf("create the Job: %w", err)
 	}
-	r.say("Job %s: %s", r.name, reports.Plural(len(r.workers), "worker"))
+	r.say("Job %s: %s", r.name, words.Plural(len(r.workers), "worker"))
 	followErr := r.follow(ctx)
 	r.line.Erase()
 	if err := r.remove(ctx); err != nil {

@@ -13,9 +13,9 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // processorsVariable replaces GOMAXPROCS below a worker. Its checkers must keep to its share of the machine, but a node
@@ -137,7 +137,7 @@ func rewriteYAML(path string, replace func(string) string) error {
 	if err != nil {
 		return fmt.Errorf("translate the paths in %s: %w", path, err)
 	}
-	return rundir.WriteFile(path, text)
+	return files.WriteFile(path, text)
 }
 
 func replaceBelow(parent *yaml.Node, replace func(string) string) (changed bool) {

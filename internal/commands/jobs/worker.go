@@ -19,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Command is the hidden command of the checker that calls [Work].
@@ -294,5 +293,5 @@ func writeJSON(path string, value any) error {
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return rundir.WriteFile(path, data)
+	return files.WriteFile(path, data)
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -40,11 +41,11 @@ func Save(runs string, table *reports.Power) (string, error) {
 	if err := reports.WritePowerHTML(&page, table, earlier); err != nil {
 		return "", fmt.Errorf("render the table: %w", err)
 	}
-	if err := rundir.WriteFile(filepath.Join(dir, tableFile), append(data, '\n')); err != nil {
+	if err := files.WriteFile(filepath.Join(dir, tableFile), append(data, '\n')); err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, pageFile)
-	return path, rundir.WriteFile(path, page.Bytes())
+	return path, files.WriteFile(path, page.Bytes())
 }
 
 // history returns the latest tables, the oldest first.

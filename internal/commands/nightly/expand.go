@@ -223,7 +223,7 @@ func (m *Matrix) checkExcept(e *entry, lists [5][]yaml.Node) error {
 		for i, excepted := range x.axes() {
 			var has []string
 			for at := range lists[i] {
-				has = append(has, words(&lists[i][at])...)
+				has = append(has, wordsOf(&lists[i][at])...)
 			}
 			for _, value := range excepted {
 				if !slices.Contains(has, value) {
@@ -270,7 +270,7 @@ func (e *entry) excludes(c combination) bool {
 				continue
 			}
 			named = true
-			if !slices.ContainsFunc(words(c[i]), func(word string) bool { return slices.Contains(list, word) }) {
+			if !slices.ContainsFunc(wordsOf(c[i]), func(word string) bool { return slices.Contains(list, word) }) {
 				return false
 			}
 		}
@@ -299,7 +299,7 @@ func (m *Matrix) lineOf(e *entry, key string, c combination) int {
 }
 
 func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
-	plan.System, plan.Workload, plan.Nemesis, plan.Cluster = c[0].Value, c[2].Value, words(c[3]), c[4].Value
+	plan.System, plan.Workload, plan.Nemesis, plan.Cluster = c[0].Value, c[2].Value, wordsOf(c[3]), c[4].Value
 	plan.ResolveSystem(filepath.Dir(m.path))
 	if c[4].Line == 0 && plan.Cluster == harness.DefaultPlan().Cluster { // the matrix names no cluster
 		plan.Cluster = plan.DefaultCluster()

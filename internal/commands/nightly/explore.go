@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -293,7 +294,7 @@ func describeTested(searches []*reports.Exploration) string {
 	addShare := func(noun string, isTried []bool) {
 		if len(isTried) > 0 {
 			count := len(lists.Filter(isTried, func(is bool) bool { return is }))
-			tried = append(tried, fmt.Sprintf("%d of %s", count, reports.Plural(len(isTried), noun)))
+			tried = append(tried, fmt.Sprintf("%d of %s", count, words.Plural(len(isTried), noun)))
 		}
 	}
 	triedOf := func(table reports.Stages) []bool {
@@ -303,7 +304,7 @@ func describeTested(searches []*reports.Exploration) string {
 	addShare("rule", slices.Collect(maps.Values(isRuleTried)))
 	addShare("stage", triedOf(stages))
 	addShare("disk error", triedOf(diskErrors))
-	text := reports.Plural(tests, "test") + " with " + reports.Plural(faults, "fault")
+	text := words.Plural(tests, "test") + " with " + words.Plural(faults, "fault")
 	if len(tried) > 0 {
 		text += ", which tried " + lists.And(tried)
 	}
@@ -323,6 +324,6 @@ func describeAccepted(searches []*reports.Exploration) string {
 		return ""
 	}
 	return "; known findings: " + lists.Join(slices.Sorted(maps.Keys(testsByEntry)), ", ", func(entry string) string {
-		return entry + " in " + reports.Plural(testsByEntry[entry], "test")
+		return entry + " in " + words.Plural(testsByEntry[entry], "test")
 	})
 }

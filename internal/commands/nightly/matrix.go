@@ -268,7 +268,7 @@ func emptyPart(value *yaml.Node) *yaml.Node {
 		return nil
 	}
 	for _, part := range append([]*yaml.Node{value}, value.Content...) {
-		if len(part.Content) == 0 && len(words(part)) == 0 {
+		if len(part.Content) == 0 && len(wordsOf(part)) == 0 {
 			return part
 		}
 	}
@@ -360,8 +360,8 @@ func values(nodes []yaml.Node, byDefault string) []yaml.Node {
 	return []yaml.Node{{Kind: yaml.ScalarNode, Tag: "!!str", Value: byDefault}}
 }
 
-// words returns the elements of a value: a word, or a list.
-func words(node *yaml.Node) []string {
+// wordsOf returns the elements of a value: a word, or a list.
+func wordsOf(node *yaml.Node) []string {
 	if node.Kind != yaml.SequenceNode {
 		return strings.FieldsFunc(node.Value, func(r rune) bool { return r == ',' || r == ' ' })
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -281,6 +282,6 @@ func join(parts []part) *reports.Night {
 		night.Ended = time.Now()
 	}
 	slices.Sort(machines)
-	night.Machine = reports.Plural(len(parts), "machine") + ": " + strings.Join(slices.Compact(machines), "; ")
+	night.Machine = words.Plural(len(parts), "machine") + ": " + strings.Join(slices.Compact(machines), "; ")
 	return &night
 }

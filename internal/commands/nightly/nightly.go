@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -116,11 +117,11 @@ func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
 
 func (j *job) announce() {
 	r := j.record
-	fmt.Fprintf(j.Out, "%s, seed %d, budget %s, results in %s\n", reports.Plural(len(r.Tests), "test"), r.Seed,
+	fmt.Fprintf(j.Out, "%s, seed %d, budget %s, results in %s\n", words.Plural(len(r.Tests), "test"), r.Seed,
 		j.deadline.Sub(j.started).Round(time.Second), j.dir)
 	fmt.Fprintf(j.Out, "concurrent runs: %d (%s)\n", r.Parallel, j.why)
 	if r.LeftOut > 0 {
-		fmt.Fprintf(j.Out, "%s skipped, not supported by the system\n", reports.Plural(r.LeftOut, "combination"))
+		fmt.Fprintf(j.Out, "%s skipped, not supported by the system\n", words.Plural(r.LeftOut, "combination"))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/child"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -123,7 +124,7 @@ func (c call) writeFiles(command, dir string) (flags []string, err error) {
 	case "explore":
 		rotation := filepath.Join(dir, "rotation.json")
 		keys, err := encodeKeys(c.plan, c.keys)
-		err = errors.Join(err, rundir.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
+		err = errors.Join(err, files.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
 		return []string{"--config", config, "--after", rotation, "--json"}, err
 	}
 	return []string{"--json"}, nil

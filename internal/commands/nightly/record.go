@@ -12,7 +12,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/trends"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -97,7 +99,7 @@ func write(dir string, r *reports.Night) error {
 	if err := writeRecord(dir, r); err != nil {
 		return err
 	}
-	files := map[string][]byte{reports.StyleFile: reports.PageStyle()}
+	contents := map[string][]byte{reports.StyleFile: reports.PageStyle()}
 	for name, write := range map[string]func(*bytes.Buffer) error{
 		pageFile:     func(b *bytes.Buffer) error { return reports.WriteNightHTML(b, r) },
 		"junit.xml":  func(b *bytes.Buffer) error { return reports.WriteNightJUnit(b, r) },
@@ -107,10 +109,10 @@ func write(dir string, r *reports.Night) error {
 		if err := write(&b); err != nil {
 			return fmt.Errorf("write %s: %w", name, err)
 		}
-		files[name] = b.Bytes()
+		contents[name] = b.Bytes()
 	}
-	for name, data := range files {
-		if err := rundir.WriteFile(filepath.Join(dir, name), data); err != nil {
+	for name, data := range contents {
+		if err := files.WriteFile(filepath.Join(dir, name), data); err != nil {
 			return err
 		}
 	}
@@ -225,7 +227,7 @@ func compare(r *reports.Night, nights []storedNight) {
 		judged = max(judged, of)
 	}
 	r.Compared = fmt.Sprintf("Throughput and recovery of %s of system and workload were compared with %d earlier "+
-		"nightly runs on the same machine.", reports.Plural(judged, "pair"), len(alike))
+		"nightly runs on the same machine.", words.Plural(judged, "pair"), len(alike))
 	if judged == 0 {
 		r.Compared = fmt.Sprintf("Throughput and recovery were not compared. That requires %d earlier nightly runs on the "+
 			"same machine with the same parallelism (found: %d), each with %d valid runs of a system and a workload.",

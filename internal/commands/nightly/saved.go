@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
@@ -156,7 +157,7 @@ func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Direc
 	}
 	if test.Schedule != "" {
 		plan.Schedule = dir.Schedule()
-		if err := rundir.WriteFile(plan.Schedule, []byte(test.Schedule)); err != nil {
+		if err := files.WriteFile(plan.Schedule, []byte(test.Schedule)); err != nil {
 			return plan, err
 		}
 	}

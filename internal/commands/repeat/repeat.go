@@ -72,7 +72,7 @@ func Passes(search *reports.Exploration, f recurrence.Failure) (passes int, doub
 		passes += search.Calm
 	}
 	if search.Failed > 0 {
-		doubt = "the harness failed in " + reports.Plural(search.Failed, "variant")
+		doubt = "the harness failed in " + words.Plural(search.Failed, "variant")
 	}
 	return max(passes, 0), cmp.Or(f.WhyHidden(search.LostChecks, search.Known), doubt, search.Obstacle.Reason)
 }

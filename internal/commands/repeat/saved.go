@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
@@ -145,7 +146,7 @@ func (s Suite) vary(ctx context.Context, test regress.Saved, share time.Duration
 	to.Merge(TallyOf(search, failure))
 	var remark string
 	if search.Decided > 0 {
-		remark = ", including " + reports.Plural(search.Decided, "variant") + " with other seeds and times"
+		remark = ", including " + words.Plural(search.Decided, "variant") + " with other seeds and times"
 	}
 	if s.Explore == nil {
 		remark += wanted.Shortfall(search)

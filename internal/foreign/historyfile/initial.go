@@ -5,10 +5,10 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -97,7 +97,7 @@ func (f *File) withInitialAdvice(ctx context.Context, j *rundir.Judgement) *rund
 	argument := initial
 	if text, isText := histories.TextOf(value); isText {
 		initial = text
-		argument = "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+		argument = words.SingleQuoted(text)
 	}
 	options := f.options
 	options.Initial = initial

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -35,7 +36,7 @@ func SearchPage(e *reports.Exploration) error {
 	if err := rundir.WriteJSON(filepath.Join(e.Dir, rundir.SearchRecord), e); err != nil {
 		return err
 	}
-	if err := rundir.WriteFile(filepath.Join(e.Dir, rundir.StyleFile), reports.PageStyle()); err != nil {
+	if err := files.WriteFile(filepath.Join(e.Dir, rundir.StyleFile), reports.PageStyle()); err != nil {
 		return err
 	}
 	return writeReport(e.Page(), e.WriteHTML)

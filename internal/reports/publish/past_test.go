@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -17,7 +18,7 @@ func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
 		save := func(name, file string, at time.Time, content any) rundir.Directory {
 			dir, err := rundir.NewTimeDirectory(root, name, at)
 			data, _ := json.Marshal(content)
-			if err != nil || rundir.WriteFile(filepath.Join(dir, file), data) != nil {
+			if err != nil || files.WriteFile(filepath.Join(dir, file), data) != nil {
 				t.Fatal(dir, err)
 			}
 			return rundir.Directory(dir)

@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -51,7 +52,7 @@ func Run(r *rundir.Run, report *reports.Run, digest rundir.Digest) error {
 	if err := rundir.SaveDigest(dir, digest); err != nil {
 		return err
 	}
-	if err := rundir.WriteFile(dir.Style(), reports.PageStyle()); err != nil {
+	if err := files.WriteFile(dir.Style(), reports.PageStyle()); err != nil {
 		return err
 	}
 	for _, file := range []struct {
@@ -71,19 +72,19 @@ func writeReport(path string, write func(io.Writer) error) error {
 	if err := write(&text); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return rundir.WriteFile(path, text.Bytes())
+	return files.WriteFile(path, text.Bytes())
 }
 
 func writePictures(dir rundir.Directory, report *reports.Run) error {
-	files, err := reports.Pictures(report)
-	if err != nil || len(files) == 0 {
+	drawn, err := reports.Pictures(report)
+	if err != nil || len(drawn) == 0 {
 		return err
 	}
 	if err := os.MkdirAll(dir.Pictures(), 0o755); err != nil {
 		return fmt.Errorf("make %s: %w", dir.Pictures(), err)
 	}
-	for _, file := range files {
-		if err := rundir.WriteFile(filepath.Join(dir.Pictures(), file.Name), file.Data); err != nil {
+	for _, file := range drawn {
+		if err := files.WriteFile(filepath.Join(dir.Pictures(), file.Name), file.Data); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -72,7 +73,7 @@ func (t *test) Course() string {
 	return text
 }
 
-func (p phase) String() string { return p.Verdict + " for " + reports.Plural(p.Nights, "night") }
+func (p phase) String() string { return p.Verdict + " for " + words.Plural(p.Nights, "night") }
 
 // add adds the next run with a verdict.
 func (t *test) add(run Run) {
@@ -301,7 +302,7 @@ func (c *course) draw(
 	}
 	c.Chart.Labels = []label{{X: 0, Y: 0, Down: 11, Anchor: "start", Text: format(top)}}
 	c.Chart.Alt = fmt.Sprintf("%s: %s in the last run, at most %s on %s.", c.Name, c.Last, format(top),
-		reports.Plural(len(nights), "date"))
+		words.Plural(len(nights), "date"))
 }
 
 // usual returns the interquartile range of all values but the last.

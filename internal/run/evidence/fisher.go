@@ -1,6 +1,10 @@
 package evidence
 
-import "math"
+import (
+	"math"
+
+	"gonum.org/v1/gonum/stat/combin"
+)
 
 // Fisher returns the one-sided p-value of Fisher's exact test. That is the probability that the first group of tests
 // would have at least its share by accident, if the groups did not differ.
@@ -14,11 +18,9 @@ func Fisher(first, second Share) (p float64) {
 }
 
 // logChoose returns the natural logarithm of the binomial coefficient "n choose k".
-func logChoose(n, k int) float64 { return logFactorial(n) - logFactorial(k) - logFactorial(n-k) }
-
-// logFactorial returns the natural logarithm of n!.
-func logFactorial(n int) float64 {
-	// The sign is ignored, because a factorial is positive.
-	value, _ := math.Lgamma(float64(n + 1))
-	return value
+func logChoose(n, k int) float64 {
+	if k < 0 || k > n { // There is no such choice, and the library would panic.
+		return math.Inf(-1)
+	}
+	return combin.LogGeneralizedBinomial(float64(n), float64(k))
 }

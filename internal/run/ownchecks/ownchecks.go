@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -80,7 +81,8 @@ func run(ctx context.Context, name string, check command.Check, workingDir, runD
 	process.Stderr = &complained
 	process.WaitDelay = outputDelay
 	err := platform.RunLeashed(process)
-	o := outcome{Name: name, Findings: linesOf(printed.kept), Cut: printed.cut}
+	text, unreadable := usertext.Decode(printed.kept)
+	o := outcome{Name: name, Findings: linesOf(text), Cut: printed.cut}
 	if len(o.Findings) > maxFindings {
 		o.Findings = o.Findings[:maxFindings]
 		o.Cut = true
@@ -95,16 +97,16 @@ func run(ctx context.Context, name string, check command.Check, workingDir, runD
 		if lines := linesOf(complained.kept); len(lines) > 0 {
 			o.Failure += ": " + lines[len(lines)-1]
 		}
-	case bytes.IndexByte(printed.kept, 0) >= 0:
+	case unreadable != nil || bytes.IndexByte(text, 0) >= 0:
 		o.Findings = nil
-		o.Failure = "its output has zero bytes, as UTF-16 does: print text in UTF-8"
+		o.Failure = "its output is binary, or in UTF-16 that is damaged or lacks a byte order mark: print text in UTF-8"
 	}
 	return o
 }
 
 // linesOf returns the lines of an output that are not blank, without secrets.
 func linesOf(output []byte) (lines []string) {
-	text := strings.TrimPrefix(strings.ToValidUTF8(string(output), string(utf8.RuneError)), "\ufeff")
+	text := strings.ToValidUTF8(string(output), string(utf8.RuneError))
 	for line := range strings.Lines(secrets.Hide(text)) {
 		if line = strings.TrimSpace(line); line != "" {
 			lines = append(lines, answers.Shorten(line))

@@ -50,7 +50,7 @@ func AddChecksums(plan string, checksums map[string]string) error {
 	for _, name := range slices.Sorted(maps.Keys(checksums)) {
 		text = fmt.Appendf(text, "%s%s %+q\n", checksumMark, checksums[name], name)
 	}
-	return WriteFile(plan, text)
+	return files.WriteFile(plan, text)
 }
 
 // ChangedPrograms returns the names of the programs that had other checksums when a plan was saved.

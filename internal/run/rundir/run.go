@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
@@ -82,7 +83,7 @@ func readHistory(dir Directory, facts *Facts) (*histories.History, error) {
 
 // Save writes the facts, the schedule and the history of a run that was recorded in memory, and text files with the
 // given lines, by their paths.
-func (r *Run) Save(files map[string][]string) error {
+func (r *Run) Save(texts map[string][]string) error {
 	if err := r.Facts.Save(r.Dir); err != nil {
 		return err
 	}
@@ -95,11 +96,11 @@ func (r *Run) Save(files map[string][]string) error {
 	if err := SaveKeys(r.Dir, r.Keys); err != nil {
 		return err
 	}
-	for path, lines := range files {
+	for path, lines := range texts {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			return fmt.Errorf("write %s: %w", path, err)
 		}
-		if err := WriteFile(path, []byte(strings.Join(lines, "\n")+"\n")); err != nil {
+		if err := files.WriteFile(path, []byte(strings.Join(lines, "\n")+"\n")); err != nil {
 			return err
 		}
 	}
@@ -156,7 +157,7 @@ func SavePlan(path string, plan any, command string) error {
 		return fmt.Errorf("save plan: %w", err)
 	}
 	head := planMark + " To repeat it: " + command + "\n" + VersionLine(self.Build())
-	return WriteFile(path, append([]byte(head), data...))
+	return files.WriteFile(path, append([]byte(head), data...))
 }
 
 // FailureMark is the comment by which the plan in a report says that its test has failed. That plan travels without its
@@ -175,8 +176,8 @@ func VersionLine(version string) string { return versionMark + version + "\n" }
 // PlanVersion returns the version of Capsize that has saved a plan, which is empty for those that did not record it.
 // saved is false if a person has written the file, or if it cannot be read.
 func PlanVersion(path string) (version string, saved bool) {
-	text, _ := os.ReadFile(path)
-	for line := range strings.Lines(strings.TrimPrefix(string(text), "\uFEFF")) {
+	text, _ := yamlfile.Read(path)
+	for line := range strings.FieldsFuncSeq(string(text), isLineEnd) {
 		if version, found := strings.CutPrefix(line, versionMark); found {
 			return strings.TrimSpace(version), true
 		}
@@ -184,6 +185,9 @@ func PlanVersion(path string) (version string, saved bool) {
 	}
 	return "", saved
 }
+
+// isLineEnd reports whether a character ends a line of YAML.
+func isLineEnd(r rune) bool { return r == '\n' || r == '\r' }
 
 // AssertionFiles returns the files with assertions in a run directory, by node, in the order of the processes.
 func AssertionFiles(dir Directory, nodes []string) map[string][]string {

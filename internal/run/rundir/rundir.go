@@ -4,7 +4,6 @@
 package rundir
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -154,28 +154,13 @@ func LinkLatest(runs, dir string) {
 	_ = os.Symlink(rel, link)
 }
 
-// WriteFile replaces a file atomically, so that a full disk never leaves a part of it. Several processes may write the
-// same file at once. Unlike files.Replace, it respects the user's umask.
-func WriteFile(path string, data []byte) error {
-	temporary := path + ".new" + rand.Text()
-	err := os.WriteFile(temporary, data, 0o644)
-	if err == nil {
-		err = os.Rename(temporary, path)
-	}
-	if err != nil {
-		_ = os.Remove(temporary)
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
-}
-
 // WriteJSON replaces a file with the indented JSON of a result, whose secrets it masks. All results are saved by it.
 func WriteJSON(path string, result any) error {
 	data, err := json.MarshalIndent(mask.Record(result), "", "  ")
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	return WriteFile(path, append(data, '\n'))
+	return files.WriteFile(path, append(data, '\n'))
 }
 
 // ReadJSON decodes a file into value.

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 func TestGitIgnoresOnlyADirectoryOfRunsThatCapsizeHasMade(t *testing.T) {
@@ -32,7 +34,7 @@ func TestSeveralWritersOfOneFileLeaveOneOfTheirTexts(t *testing.T) {
 	for _, letter := range "abcd" {
 		writers.Go(func() {
 			for range 100 {
-				err := WriteFile(path, []byte(strings.Repeat(string(letter), 4096)))
+				err := files.WriteFile(path, []byte(strings.Repeat(string(letter), 4096)))
 				text, _ := os.ReadFile(path)
 				if err != nil || len(text) != 4096 || strings.Trim(string(text), string(text[:1])) != "" {
 					t.Errorf("the file has %d bytes, or a mixture: %v", len(text), err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
@@ -120,7 +121,7 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return s.unchanged(harness.Directory(path))
 	}
 	if !fails {
-		return nil, fmt.Errorf("%w in %s", ErrNotAgain, reports.Plural(s.result.Trials, "run"))
+		return nil, fmt.Errorf("%w in %s", ErrNotAgain, words.Plural(s.result.Trials, "run"))
 	}
 	if s.script != nil { // it has no step or client to spare, and its unit of time depends on the settings
 		s.result.After = first

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -22,12 +23,12 @@ const (
 func depthOf(e *reports.Exploration) string {
 	if e.RulesLeftOut > 0 {
 		return fmt.Sprintf(", but 0 of %s were tested; checker rules tries them",
-			reports.Plural(e.RulesLeftOut, "applicable rule"))
+			words.Plural(e.RulesLeftOut, "applicable rule"))
 	}
 	applicable := len(e.Rules) - e.Rules.Count(reports.RuleNotApplicable)
 	held := e.Rules.Count(reports.RuleHeld)
 	untried := len(lists.Filter(e.Rules, func(r reports.Rule) bool { return r.NotTried }))
-	clause := fmt.Sprintf(", but only %d of %s were tested", held, reports.Plural(applicable, "applicable rule"))
+	clause := fmt.Sprintf(", but only %d of %s were tested", held, words.Plural(applicable, "applicable rule"))
 	switch {
 	case float64(untried) > maxUntriedShare*float64(applicable):
 		return fmt.Sprintf("%s; --budget %.0fm should try them all", clause, math.Ceil(budgetFor(e, untried).Minutes()))

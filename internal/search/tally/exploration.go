@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -30,9 +31,9 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	// The exploration knows more than the tally: the distinct failures, the faults, and the rules that were tested.
 	switch verdict.Status {
 	case rundir.StatusInvalid:
-		verdict.Reason = fmt.Sprintf("%s in %s", reports.Plural(len(e.Failures), "failure"), reports.Plural(e.Tests, "test"))
+		verdict.Reason = fmt.Sprintf("%s in %s", words.Plural(len(e.Failures), "failure"), words.Plural(e.Tests, "test"))
 	case rundir.StatusValid:
-		verdict.Reason += " with " + reports.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
+		verdict.Reason += " with " + words.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
 	}
 	e.Status = int(verdict.Status)
 	e.Verdict = verdict.Status.String()

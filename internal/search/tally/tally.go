@@ -14,10 +14,10 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Outcome is what a test means for its search.
@@ -112,7 +112,7 @@ func (t *Tally) Obstacle() string { return t.obstacle.Reason }
 
 // Interrupt records that the search was stopped before its end.
 func (t *Tally) Interrupt() {
-	t.Obstruct(rundir.StatusUnknown, "Stopped early, without a violation in "+reports.Plural(t.Tests(), "test"))
+	t.Obstruct(rundir.StatusUnknown, "Stopped early, without a violation in "+words.Plural(t.Tests(), "test"))
 }
 
 // LeaveOut records kinds of tests that the search has avoided, such as "clusters of 1 node". They do not change the
@@ -178,7 +178,7 @@ func (t *Tally) Verdict() Verdict { return t.qualified(t.decide()) }
 // decide returns the verdict without its qualifications. The cases are ordered from the worst status to the best.
 // Among the cases with the same status, the order only decides which reason the user sees.
 func (t *Tally) decide() Verdict {
-	tests := reports.Plural(t.Tests(), "test")
+	tests := words.Plural(t.Tests(), "test")
 	missed := lists.Filter(slices.Sorted(maps.Keys(t.named)), func(name string) bool { return !t.named[name] })
 	doubt := t.doubt()
 	mostWereCutOff := 2*t.cutOffTests > t.Tests()
@@ -214,7 +214,7 @@ func (t *Tally) decide() Verdict {
 // qualified adds the known findings, and what was set aside or left out, to the reason of a verdict.
 func (t *Tally) qualified(v Verdict) Verdict {
 	if t.knownTests > 0 {
-		v.Reason += "; known findings in " + reports.Plural(t.knownTests, "test")
+		v.Reason += "; known findings in " + words.Plural(t.knownTests, "test")
 	}
 	if len(t.setAside) > 0 && v.Status == rundir.StatusValid {
 		v.Reason += "; " + aside.Describe(t.setAside)

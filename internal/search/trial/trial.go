@@ -10,8 +10,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Test is a run that a search has chosen. If Faults is not empty, it replaces the faults of Plan.
@@ -108,9 +108,9 @@ func (t *Test) Rule() string {
 }
 
 // ClustersOf returns a phrase such as "clusters of 3 nodes".
-func ClustersOf(nodes int) string { return "clusters of " + reports.Plural(nodes, "node") }
+func ClustersOf(nodes int) string { return "clusters of " + words.Plural(nodes, "node") }
 
 // ValuesOf lists the size and the settings of a plan, as in "3 nodes, batch=1".
 func ValuesOf(plan *harness.Plan) string {
-	return strings.Join(append([]string{reports.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
+	return strings.Join(append([]string{words.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
 }

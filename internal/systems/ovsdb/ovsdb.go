@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/systems/release"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -157,9 +158,7 @@ func (s *System) Process(c clusters.Cluster, node string) clusters.Process {
 }
 
 // quoted quotes words for a shell.
-func quoted(words []string) string {
-	return lists.Join(words, "", func(word string) string { return " '" + strings.ReplaceAll(word, "'", `'\''`) + "'" })
-}
+func quoted(argv []string) string { return " " + lists.Join(argv, " ", words.SingleQuoted) }
 
 // Open returns a client that talks only to node.
 func (s *System) Open(c clusters.Cluster, node string) (systems.KV, error) {

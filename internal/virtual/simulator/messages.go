@@ -5,8 +5,8 @@ package simulator
 import (
 	"path/filepath"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
@@ -36,7 +36,7 @@ func (t *test) saveMessages() {
 	if !areAll {
 		t.note("%s has only the first %d messages", peerlog.File, len(messages))
 	}
-	if err := rundir.WriteFile(filepath.Join(filepath.Dir(t.History), peerlog.File), log); err != nil {
+	if err := files.WriteFile(filepath.Join(filepath.Dir(t.History), peerlog.File), log); err != nil {
 		t.note("%v", err)
 	}
 }
