@@ -94,6 +94,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	options := search.Options{
 		Plan: r.plan.WithGiven(plankey.Set{}.With(plankey.All...)), Near: true, Tests: wanted.Count, Budget: wanted.Budget,
 	}
+	options.Parallel, _ = r.cmd.Flags().GetInt("parallel") // Without the flag it is 0.
 	setProgress(r.cmd, &options)
 	search, err := search.Run(ctx, options)
 	if err != nil {

@@ -59,7 +59,8 @@ func kindOf(text []byte) string {
 	_ = yaml.Unmarshal(text, &keys) // the validation reports it
 	for key, kind := range map[string]string{
 		"ports": "system", "steps": "schedule", "draw": "schedule", "script": "schedule", "tests": "matrix", "about": "known-bug",
-		"services": "", "jobs": "", "inputs": "", "fuzz": "", "apiVersion": "", // Compose, CI and Kubernetes
+		"known-bugs": "matrix",
+		"services":   "", "jobs": "", "inputs": "", "fuzz": "", "apiVersion": "", // Compose, CI and Kubernetes
 		"mutants": "", "etcd-raft-105": "", // deliberate bugs
 	} {
 		if _, has := keys[key]; has {
@@ -87,7 +88,8 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 			return nil
 		}
 		text, err := fs.ReadFile(checkout, name)
-		if _, missing := fs.Stat(checkout, path.Dir(name)+"/node/go.mod"); missing == nil && entry.Name() == "system.yaml" {
+		node := path.Join("systems", path.Base(path.Dir(name)), "node", "go.mod")
+		if _, missing := fs.Stat(checkout, node); missing == nil && entry.Name() == "system.yaml" {
 			rest, _ := fs.ReadFile(checkout, shared) // without it the file is invalid
 			text = append(text, rest...)
 		}

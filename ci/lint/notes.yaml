@@ -492,7 +492,6 @@
     The note is about earlier nights, about coverage, or about the way in which the tests were run. Every test of this
     night is judged.
   notes:
-    - "cli: note: without a MATRIX or --system, this tests"
     - "nightly: %s could not be tested in virtual time"
     - "nightly: The search %s has no page: %v"
     - "reports: No run of %s reached %s: %s"

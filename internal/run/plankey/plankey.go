@@ -82,8 +82,8 @@ func Named(name string) *Key {
 	return All[i]
 }
 
-// Values returns each key with its field in a harness.Plan, in the order of the fields. The argument is a pointer to the
-// plan, so that the fields can be set.
+// Values returns each key with its field in a harness.Plan, in the order of the fields. The argument is a pointer to
+// the plan, so that the fields can be set.
 func Values(plan any) iter.Seq2[*Key, reflect.Value] {
 	return func(yield func(*Key, reflect.Value) bool) {
 		for field, value := range reflect.ValueOf(plan).Elem().Fields() {
