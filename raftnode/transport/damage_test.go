@@ -39,15 +39,15 @@ func TestMessagesFlowAgainAfterADamagedLength(t *testing.T) {
 }
 
 func TestEveryWrongBitOfAHeaderIsDetectedBeforeThePayloadIsRead(t *testing.T) {
-	frame := version3.appendFrame(nil, []byte("payload"))
-	payload, err := version3.readFrame(bytes.NewReader(frame), MaxPayloadBytes)
+	frame := bulk.appendFrame(nil, []byte("payload"))
+	payload, err := bulk.readFrame(bytes.NewReader(frame), MaxPayloadBytes)
 	if err != nil || string(payload) != "payload" {
 		t.Fatalf("the intact frame gives %q, %v", payload, err)
 	}
 	for bit := range 8 * (frameHeaderBytes + headerCRCBytes) {
 		header := slices.Clone(frame[:frameHeaderBytes+headerCRCBytes])
 		header[bit/8] ^= 1 << (bit % 8)
-		_, err := version3.readFrame(bytes.NewReader(header), MaxPayloadBytes)
+		_, err := bulk.readFrame(bytes.NewReader(header), MaxPayloadBytes)
 		if !errors.Is(err, errDamaged) {
 			t.Errorf("bit %d: %v", bit, err)
 		}

@@ -9,9 +9,9 @@ import (
 	"math"
 )
 
-// A frame is the payload's length and CRC-32C, 4 bytes each, little-endian, since version 3 the
-// CRC-32C of these 8 bytes, and the payload. TCP's own checksum has 16 bits, which is too weak for a
-// log that must be identical on all nodes.
+// A frame is the payload's length and CRC-32C, the CRC-32C of these two, and the payload. Each number
+// has 4 bytes and is little-endian. TCP's own checksum has 16 bits, which is too weak for a log that
+// must be identical on all nodes.
 const (
 	frameHeaderBytes = 8
 	headerCRCBytes   = 4
@@ -19,21 +19,25 @@ const (
 	MaxPayloadBytes = 64 << 20
 )
 
-// version is a version of the protocol. A hello names the version of the frames that follow it.
-// The hello itself and all responses are frames of version 2, which every node can read.
-type version uint32
+// version is the version of the protocol, which each hello names.
+const version = 3
+
+// framing is the layout of a frame's header.
+type framing int
 
 const (
-	// version2 does not protect the length. If damage increases it, the receiver takes all later
-	// messages for the rest of the frame, and with only heartbeats that can last for hours.
-	version2 version = 2
-	version3 version = 3
+	// control frames are the hello and the responses. They lack the checksum of the header, because
+	// their small limits already reveal most damage to a length.
+	control framing = iota
+	// bulk frames carry messages and snapshots. If damage increased a length unnoticed, the receiver
+	// would take all later messages for the rest of the frame, and with only heartbeats that can last
+	// for hours.
+	bulk
 )
 
-// greeting is what a node of version 3 writes when it accepts a connection for messages. A sender
-// of version 2 closes a connection on which it reads a frame, but the greeting is shorter than a
-// header, so that sender only keeps waiting. As a length it is too large for any response, even
-// with a wrong bit.
+// greeting names the version of the protocol. A node writes it when it accepts a connection for
+// messages, and when it rejects the version of a hello. As a length it is too large for any response,
+// even with a wrong bit.
 const greeting = "cap3"
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -41,19 +45,22 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // errDamaged: the data is not a frame, so the connection cannot be trusted.
 var errDamaged = errors.New("damaged frame")
 
-func (v version) appendFrame(b, payload []byte) []byte {
+// errVersion means that a hello names another version of the protocol.
+var errVersion = errors.New("protocol version")
+
+func (f framing) appendFrame(b, payload []byte) []byte {
 	start := len(b)
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(payload)))
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(payload, castagnoli))
-	if v == version3 {
+	if f == bulk {
 		b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b[start:], castagnoli))
 	}
 	return append(b, payload...)
 }
 
 // readFrame reads a frame whose payload has at most limit bytes.
-func (v version) readFrame(in io.Reader, limit uint32) ([]byte, error) {
-	length, crc, err := v.readHeader(in)
+func (f framing) readFrame(in io.Reader, limit uint32) ([]byte, error) {
+	length, crc, err := f.readHeader(in)
 	if err != nil {
 		return nil, err
 	}
@@ -71,16 +78,16 @@ func (v version) readFrame(in io.Reader, limit uint32) ([]byte, error) {
 }
 
 // readHeader reads the length and the CRC of a payload.
-func (v version) readHeader(in io.Reader) (length, crc uint32, err error) {
+func (f framing) readHeader(in io.Reader) (length, crc uint32, err error) {
 	header := make([]byte, frameHeaderBytes+headerCRCBytes)
-	if v == version2 {
+	if f == control {
 		header = header[:frameHeaderBytes]
 	}
 	if _, err := io.ReadFull(in, header); err != nil {
 		return 0, 0, err
 	}
 	fields, check := header[:frameHeaderBytes], header[frameHeaderBytes:]
-	if v == version3 && crc32.Checksum(fields, castagnoli) != binary.LittleEndian.Uint32(check) {
+	if f == bulk && crc32.Checksum(fields, castagnoli) != binary.LittleEndian.Uint32(check) {
 		return 0, 0, fmt.Errorf("%w: CRC mismatch in a header", errDamaged)
 	}
 	return binary.LittleEndian.Uint32(fields), binary.LittleEndian.Uint32(fields[4:]), nil
@@ -114,7 +121,6 @@ const (
 // hello is the first frame of a connection: magic 8 | version 4 | kind 1 | from 8 | to 8 | length
 // of cluster 1 | cluster | address of the sender, or nothing.
 type hello struct {
-	version   version
 	kind      kind
 	cluster   string
 	from, to  uint64
@@ -131,7 +137,7 @@ const (
 
 func (h hello) encode() []byte {
 	b := append(make([]byte, 0, helloBytes+len(h.cluster)+len(h.advertise)), helloMagic...)
-	b = binary.LittleEndian.AppendUint32(b, uint32(h.version))
+	b = binary.LittleEndian.AppendUint32(b, version)
 	b = append(b, byte(h.kind))
 	b = binary.LittleEndian.AppendUint64(b, h.from)
 	b = binary.LittleEndian.AppendUint64(b, h.to)
@@ -143,16 +149,15 @@ func decodeHello(b []byte) (hello, error) {
 	if len(b) < helloBytes || string(b[:8]) != helloMagic {
 		return hello{}, errors.New("not a node: no hello")
 	}
-	v := version(binary.LittleEndian.Uint32(b[8:]))
-	if v != version2 && v != version3 {
-		return hello{}, fmt.Errorf("protocol version %d, want %d or %d", v, version2, version3)
+	if v := binary.LittleEndian.Uint32(b[8:]); v != version {
+		return hello{}, fmt.Errorf("%w %d, want %d", errVersion, v, version)
 	}
 	cluster := int(b[helloBytes-1])
 	if kind(b[12]) >= kinds || len(b) < helloBytes+cluster || len(b) > helloBytes+cluster+maxAdvertised {
 		return hello{}, errors.New("not a node: malformed hello")
 	}
 	return hello{
-		version: v, kind: kind(b[12]), from: binary.LittleEndian.Uint64(b[13:]), to: binary.LittleEndian.Uint64(b[21:]),
+		kind: kind(b[12]), from: binary.LittleEndian.Uint64(b[13:]), to: binary.LittleEndian.Uint64(b[21:]),
 		cluster: string(b[helloBytes : helloBytes+cluster]), advertise: string(b[helloBytes+cluster:]),
 	}, nil
 }

@@ -30,9 +30,6 @@ const (
 	steadyAfter = time.Second
 )
 
-// errUpgrade ends a connection of version 2 to a peer that knows version 3.
-var errUpgrade = errors.New("the peer knows a newer version of the protocol")
-
 // peer is the outgoing side of the link to a node.
 type peer struct {
 	transport *Transport
@@ -41,7 +38,6 @@ type peer struct {
 	ctx       context.Context // ends when the peer is removed or the transport is closed
 	stop      context.CancelFunc
 	streaming atomic.Bool   // a snapshot is in flight
-	ungreeted atomic.Bool   // the latest connection had no greeting, so the peer may only know version 2
 	more      chan struct{} // has a token if the queue may not be empty
 
 	// Owned by run.
@@ -73,11 +69,11 @@ func (p *peer) enqueue(payload []byte) {
 }
 
 // take moves frames from the queue to buf, up to about maxWriteBytes.
-func (p *peer) take(v version, buf []byte) (filled []byte, frames int) {
+func (p *peer) take(buf []byte) (filled []byte, frames int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for len(p.queue) > 0 && (frames == 0 || len(buf)+len(p.queue[0]) <= maxWriteBytes) {
-		buf = v.appendFrame(buf, p.queue[0])
+		buf = bulk.appendFrame(buf, p.queue[0])
 		p.queued -= len(p.queue[0])
 		p.queue[0] = nil
 		p.queue = p.queue[1:]
@@ -109,9 +105,6 @@ func (p *peer) run() {
 		}
 		if p.ctx.Err() != nil {
 			return
-		}
-		if errors.Is(err, errUpgrade) {
-			continue
 		}
 		if !p.unreachable {
 			p.transport.config.Logf("node %d at %s cannot be reached: %v", p.id, p.address, err)
@@ -153,16 +146,15 @@ func (p *peer) dial(unacknowledged time.Duration) (net.Conn, error) {
 // sendQueued sends a hello and then the queued messages until the connection fails or the transport
 // is closed. It closes the connection.
 func (p *peer) sendQueued(conn net.Conn) error {
-	v := p.version()
 	dead := make(chan error, 1)
 	var watcher sync.WaitGroup
-	watcher.Go(func() { dead <- p.watch(v, conn) })
+	watcher.Go(func() { dead <- p.watch(conn) })
 	defer watcher.Wait()
 	defer func() { _ = conn.Close() }() // ends the watcher
 	steady := time.NewTimer(steadyAfter)
 	defer steady.Stop()
 
-	buf := p.hello(v, forMessages)
+	buf := p.hello(forMessages)
 	if err := p.write(conn, buf, 0); err != nil {
 		return err
 	}
@@ -178,7 +170,7 @@ func (p *peer) sendQueued(conn net.Conn) error {
 		}
 		for {
 			var frames int
-			if buf, frames = p.take(v, buf[:0]); frames == 0 {
+			if buf, frames = p.take(buf[:0]); frames == 0 {
 				break
 			}
 			if err := p.write(conn, buf, frames); err != nil {
@@ -194,20 +186,16 @@ func (p *peer) sendQueued(conn net.Conn) error {
 // watch reads until the connection ends. Otherwise the first message after a restart of the peer
 // would be lost in the old connection. A peer only writes its greeting, or the reason for which it
 // rejects this node.
-func (p *peer) watch(v version, conn net.Conn) error {
+func (p *peer) watch(conn net.Conn) error {
 	in := bufio.NewReader(conn)
 	first, err := in.Peek(len(greeting))
-	greeted := string(first) == greeting
-	p.ungreeted.Store(!greeted)
 	switch {
-	case greeted && v == version2:
-		return errUpgrade
-	case greeted:
+	case string(first) == greeting:
 		_, _ = in.Discard(len(greeting)) // these bytes are in the buffer
 	case err == nil && binary.LittleEndian.Uint32(first) > maxReasonBytes:
 		return fmt.Errorf("%w: the peer wrote %q, want a greeting", errDamaged, first)
 	}
-	reason, err := version2.readFrame(in, maxReasonBytes)
+	reason, err := control.readFrame(in, maxReasonBytes)
 	if err != nil {
 		return errors.New("the peer closed the connection")
 	}
@@ -218,20 +206,12 @@ func (p *peer) watch(v version, conn net.Conn) error {
 	return fmt.Errorf("the peer rejected the connection: %s", reason)
 }
 
-// version returns the version for the next connection.
-func (p *peer) version() version {
-	if p.ungreeted.Load() {
-		return version2
-	}
-	return version3
-}
-
-func (p *peer) hello(v version, kind kind) []byte {
+func (p *peer) hello(kind kind) []byte {
 	p.transport.mu.RLock() // The advertised address can change.
 	defer p.transport.mu.RUnlock()
 	config := p.transport.config
-	h := hello{version: v, kind: kind, cluster: config.Cluster, from: config.Self, to: p.id, advertise: config.Advertise}
-	return version2.appendFrame(nil, h.encode())
+	h := hello{kind: kind, cluster: config.Cluster, from: config.Self, to: p.id, advertise: config.Advertise}
+	return control.appendFrame(nil, h.encode())
 }
 
 func (p *peer) write(conn net.Conn, buf []byte, frames int) error {

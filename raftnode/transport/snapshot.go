@@ -93,8 +93,7 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 		_, err := conn.Write(frames)
 		return err
 	}
-	v := p.version()
-	if err := write(v.appendFrame(p.hello(v, forSnapshot), message)); err != nil {
+	if err := write(bulk.appendFrame(p.hello(forSnapshot), message)); err != nil {
 		return 0, err
 	}
 	began := time.Now()
@@ -106,7 +105,7 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 			return offset, readErr
 		}
 		binary.LittleEndian.PutUint64(chunk, offset)
-		if frame = v.appendFrame(frame[:0], chunk[:8+n]); n > 0 {
+		if frame = bulk.appendFrame(frame[:0], chunk[:8+n]); n > 0 {
 			if err := write(frame); err != nil {
 				return offset, err
 			}
@@ -114,7 +113,7 @@ func (p *peer) writeSnapshot(conn net.Conn, message []byte, content io.Reader) (
 		offset += uint64(n)
 		if readErr != nil {
 			binary.LittleEndian.PutUint64(chunk, offset)
-			return offset, write(v.appendFrame(frame[:0], chunk[:8]))
+			return offset, write(bulk.appendFrame(frame[:0], chunk[:8]))
 		}
 		if rate := p.transport.config.SnapshotBytesPerSecond; rate > 0 {
 			due := time.Duration(float64(offset) / float64(rate) * float64(time.Second))
@@ -130,7 +129,7 @@ func readResult(conn net.Conn, timeout time.Duration) error {
 	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
 	}
-	reason, err := version2.readFrame(conn, maxReasonBytes)
+	reason, err := control.readFrame(conn, maxReasonBytes)
 	switch {
 	case err != nil:
 		return fmt.Errorf("wait for the receiver's response: %w", err)
@@ -142,7 +141,7 @@ func readResult(conn net.Conn, timeout time.Duration) error {
 
 // serveSnapshot receives a snapshot.
 func (t *Transport) serveSnapshot(h hello, conn net.Conn, in *bufio.Reader) {
-	c := &chunks{version: h.version, conn: conn, in: in, stall: t.stall}
+	c := &chunks{conn: conn, in: in, stall: t.stall}
 	err := func() error {
 		message, err := c.frame()
 		if err != nil {
@@ -161,7 +160,7 @@ func (t *Transport) serveSnapshot(h hello, conn net.Conn, in *bufio.Reader) {
 		t.count.snapshotBytesReceived.Add(c.offset)
 	}
 	if conn.SetWriteDeadline(time.Now().Add(t.stall)) == nil {
-		_, _ = conn.Write(version2.appendFrame(nil, reason)) // the sender may be gone
+		_, _ = conn.Write(control.appendFrame(nil, reason)) // the sender may be gone
 	}
 	if err != nil {
 		// Unread data would make the kernel reset the connection, and the reason would be lost.
@@ -172,20 +171,19 @@ func (t *Transport) serveSnapshot(h hello, conn net.Conn, in *bufio.Reader) {
 
 // chunks is the content of a snapshot that is being received.
 type chunks struct {
-	version version
-	conn    net.Conn
-	in      *bufio.Reader
-	stall   time.Duration
-	offset  uint64
-	rest    []byte
-	ended   error
+	conn   net.Conn
+	in     *bufio.Reader
+	stall  time.Duration
+	offset uint64
+	rest   []byte
+	ended  error
 }
 
 func (c *chunks) frame() ([]byte, error) {
 	if err := c.conn.SetReadDeadline(time.Now().Add(c.stall)); err != nil {
 		return nil, err
 	}
-	frame, err := c.version.readFrame(c.in, MaxPayloadBytes)
+	frame, err := bulk.readFrame(c.in, MaxPayloadBytes)
 	if err == io.EOF {
 		err = io.ErrUnexpectedEOF
 	}

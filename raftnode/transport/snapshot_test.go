@@ -385,7 +385,7 @@ func TestAnAddressThatIsAdvertisedLaterReachesAConnectedPeer(t *testing.T) {
 
 func FuzzChunks(f *testing.F) {
 	chunk := func(offset byte, data string) []byte {
-		return version3.appendFrame(nil, append([]byte{offset, 0, 0, 0, 0, 0, 0, 0}, data...))
+		return bulk.appendFrame(nil, append([]byte{offset, 0, 0, 0, 0, 0, 0, 0}, data...))
 	}
 	f.Add(bytes.Join([][]byte{chunk(0, "abc"), chunk(3, "de"), chunk(5, "")}, nil))
 	f.Add(chunk(1, "abc"))
@@ -393,7 +393,7 @@ func FuzzChunks(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		ours, theirs := net.Pipe()
 		defer func() { _ = ours.Close(); _ = theirs.Close() }()
-		c := &chunks{version: version3, conn: ours, in: bufio.NewReader(bytes.NewReader(data)), stall: time.Minute}
+		c := &chunks{conn: ours, in: bufio.NewReader(bytes.NewReader(data)), stall: time.Minute}
 		content, err := io.ReadAll(c)
 		if err != nil {
 			return // an early end too is an error, never io.EOF

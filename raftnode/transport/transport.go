@@ -8,10 +8,6 @@
 // most once, and in order within a connection. A peer that is paused, partitioned or down costs a
 // bounded queue and one goroutine. When it is reachable again, traffic resumes within the dial
 // timeout and [maxBackOff].
-//
-// Nodes of versions 2 and 3 of the protocol work together. A sender begins with version 3. After a
-// connection without a [greeting] it uses version 2, and when such a connection is greeted, it
-// connects again with version 3. It therefore follows both an upgrade and a downgrade of its peer.
 package transport
 
 import (
@@ -285,7 +281,7 @@ func (t *Transport) serve(conn net.Conn) {
 	}
 	_, _ = io.WriteString(conn, greeting) // after a failure, the frames that have arrived are still delivered
 	for {
-		payload, err := h.version.readFrame(in, MaxPayloadBytes)
+		payload, err := bulk.readFrame(in, MaxPayloadBytes)
 		if err != nil {
 			if errors.Is(err, errDamaged) {
 				t.config.Logf("closed the connection from node %d: %v", from, err)
@@ -309,11 +305,15 @@ func (t *Transport) handshake(conn net.Conn, in *bufio.Reader) (h hello, err err
 	if err := conn.SetReadDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return hello{}, err
 	}
-	payload, err := version2.readFrame(in, maxHelloBytes)
+	payload, err := control.readFrame(in, maxHelloBytes)
 	if err != nil {
 		return hello{}, fmt.Errorf("read hello: %w", err)
 	}
-	if h, err = decodeHello(payload); err != nil {
+	h, err = decodeHello(payload)
+	if errors.Is(err, errVersion) {
+		sendRejection(conn, in, []byte(greeting)) // A sender that knows several versions then chooses this one.
+	}
+	if err != nil {
 		return hello{}, err
 	}
 	if err := conn.SetReadDeadline(time.Time{}); err != nil {
@@ -321,19 +321,19 @@ func (t *Transport) handshake(conn net.Conn, in *bufio.Reader) (h hello, err err
 	}
 	err = t.register(h, conn)
 	if removed, ok := errors.AsType[removedError](err); ok {
-		sendRejection(conn, in, removed.Error())
+		sendRejection(conn, in, control.appendFrame(nil, []byte(removed.Error())))
 	}
 	return h, err
 }
 
-// sendRejection writes the reason to a rejected peer, and reads until the peer has closed the
+// sendRejection writes a response to a rejected peer, and reads until the peer has closed the
 // connection, or for [helloTimeout]: unread data would make the kernel reset the connection, and
-// the reason would be lost.
-func sendRejection(conn net.Conn, in io.Reader, reason string) {
+// the response would be lost.
+func sendRejection(conn net.Conn, in io.Reader, response []byte) {
 	if conn.SetDeadline(time.Now().Add(helloTimeout)) != nil {
 		return // the connection is closed
 	}
-	if _, err := conn.Write(version2.appendFrame(nil, []byte(reason))); err == nil {
+	if _, err := conn.Write(response); err == nil {
 		_, _ = io.Copy(io.Discard, in) // until the end or an error
 	}
 }

@@ -189,22 +189,22 @@ func TestStrangersAreRefusedWithTheReason(t *testing.T) {
 		first []byte
 		want  string
 	}{
-		{version2.appendFrame(nil, hello{version: version2, cluster: "other", from: 2, to: 1}.encode()), `cluster is "other"`},
-		{version2.appendFrame(nil, hello{version: version2, cluster: "test", from: 2, to: 3}.encode()), "wants node 3"},
-		{version2.appendFrame(nil, hello{version: version2, cluster: "test", from: 7, to: 1}.encode()), "node 7 was removed"},
-		{version2.appendFrame(nil, hello{version: version2, cluster: "test", from: 1, to: 1}.encode()), "claims to be node 1"},
-		{version2.appendFrame(nil, hello{version: version2, kind: forSnapshot, cluster: "test", from: 2, to: 1}.encode()), "sends a snapshot"},
-		{version2.appendFrame(nil, hello{version: version2, kind: kinds, cluster: "test", from: 2, to: 1}.encode()), "malformed"},
-		{version2.appendFrame(nil, hello{version: 4, cluster: "test", from: 2, to: 1}.encode()), "protocol version 4"},
+		{control.appendFrame(nil, hello{cluster: "other", from: 2, to: 1}.encode()), `cluster is "other"`},
+		{control.appendFrame(nil, hello{cluster: "test", from: 2, to: 3}.encode()), "wants node 3"},
+		{control.appendFrame(nil, hello{cluster: "test", from: 7, to: 1}.encode()), "node 7 was removed"},
+		{control.appendFrame(nil, hello{cluster: "test", from: 1, to: 1}.encode()), "claims to be node 1"},
+		{control.appendFrame(nil, hello{kind: forSnapshot, cluster: "test", from: 2, to: 1}.encode()), "sends a snapshot"},
+		{control.appendFrame(nil, hello{kind: kinds, cluster: "test", from: 2, to: 1}.encode()), "malformed"},
+		{helloBytesOf("\x04", "\x00"), "protocol version 4"},
 		{[]byte("\x00\x00\x01\x00...."), "payload of 65536 bytes"},
-		{version2.appendFrame(nil, []byte("GET / HTTP/1.1")), "no hello"},
+		{control.appendFrame(nil, []byte("GET / HTTP/1.1")), "no hello"},
 		{[]byte("\x05\x00\x00\x00....hello"), "CRC mismatch"},
 	} {
 		conn, err := net.Dial("tcp", listener.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := conn.Write(append(c.first, version2.appendFrame(nil, []byte("payload"))...)); err != nil {
+		if _, err := conn.Write(append(c.first, bulk.appendFrame(nil, []byte("payload"))...)); err != nil {
 			t.Fatal(err)
 		}
 		_ = conn.SetReadDeadline(time.Now().Add(10 * time.Second)) // a failure shows in the read
@@ -222,8 +222,8 @@ func TestStrangersAreRefusedWithTheReason(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = good.Close() }()
-	hi := version2.appendFrame(nil, hello{version: version2, cluster: "test", from: 2, to: 1}.encode())
-	if _, err := good.Write(version2.appendFrame(hi, []byte("payload"))); err != nil {
+	hi := control.appendFrame(nil, hello{cluster: "test", from: 2, to: 1}.encode())
+	if _, err := good.Write(bulk.appendFrame(hi, []byte("payload"))); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "a true peer is accepted", func() bool { return len(n.got()) == 1 })
@@ -286,14 +286,14 @@ func TestAPeerThatIsBackIsLoggedOnce(t *testing.T) {
 }
 
 func FuzzReadFrame(f *testing.F) {
-	versions := []version{version2, version3}
-	for _, v := range versions {
+	framings := []framing{control, bulk}
+	for _, v := range framings {
 		f.Add(v.appendFrame(nil, []byte("payload")))
 		f.Add(v.appendFrame(v.appendFrame(nil, nil), []byte{1}))
 	}
 	f.Add([]byte{0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0})
 	f.Fuzz(func(t *testing.T, data []byte) {
-		for _, v := range versions {
+		for _, v := range framings {
 			in := bytes.NewReader(data)
 			var again []byte
 			for {
@@ -307,14 +307,14 @@ func FuzzReadFrame(f *testing.F) {
 				again = v.appendFrame(again, payload)
 			}
 			if !bytes.HasPrefix(data, again) {
-				t.Fatalf("frames of version %d were accepted that encode differently", v)
+				t.Fatalf("frames of framing %d were accepted that encode differently", v)
 			}
 		}
 	})
 }
 
 func FuzzDecodeHello(f *testing.F) {
-	f.Add(hello{version: version2, cluster: "test", from: 1, to: 2}.encode())
+	f.Add(hello{cluster: "test", from: 1, to: 2}.encode())
 	f.Add([]byte(helloMagic))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		h, err := decodeHello(data)
