@@ -50,11 +50,12 @@ func TestTheModuleInstallsFromABareClone(t *testing.T) {
 	clone := filepath.Join(t.TempDir(), "capsize.git")
 	command(t, "", nil, "git", "clone", "-q", "--bare", command(t, "", nil, "git", "rev-parse", "--show-toplevel"), clone)
 	proxy := "file://" + filepath.Join(command(t, "", nil, "go", "env", "GOMODCACHE"), "cache", "download")
-	bin := t.TempDir()
+	bin, modules, cache := t.TempDir(), t.TempDir(), t.TempDir()
 	env := []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + clone + ".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/capsize-raft/capsize",
 		"GOPRIVATE=github.com/capsize-raft", "GOPROXY=" + proxy + "," + command(t, "", nil, "go", "env", "GOPROXY"), "GONOSUMDB=*",
-		"GOMODCACHE=" + t.TempDir(), "GOFLAGS=-modcacherw -trimpath", "GOBIN=" + bin, "CGO_ENABLED=0",
+		"GOMODCACHE=" + modules, "GOFLAGS=-modcacherw -trimpath", "GOBIN=" + bin, "CGO_ENABLED=0",
+		"GOCACHE=" + command(t, "", nil, "go", "env", "GOCACHE"), "XDG_CACHE_HOME=" + cache,
 	}
 
 	empty := t.TempDir()
@@ -67,6 +68,7 @@ func TestTheModuleInstallsFromABareClone(t *testing.T) {
 	}
 
 	command(t, empty, env, filepath.Join(bin, "checker"), "conform", "--system=etcd-raft", "--nodes=3") // a nested module
+	runAndSimulate(t, filepath.Join(bin, "checker"), env)
 
 	mine := t.TempDir()
 	write(t, filepath.Join(mine, "mine_test.go"), judgeAHistory)
@@ -74,6 +76,33 @@ func TestTheModuleInstallsFromABareClone(t *testing.T) {
 	command(t, mine, env, "go", "get", "github.com/capsize-raft/capsize@"+commit)
 	command(t, mine, env, "go", "mod", "tidy")
 	command(t, mine, env, "go", "test", ".")
+
+	// A copy of the binary has only the source that it carries.
+	copied := filepath.Join(t.TempDir(), "checker")
+	write(t, copied, read(t, filepath.Join(bin, "checker")))
+	for _, dir := range []string{bin, clone, filepath.Join(modules, "github.com", "capsize-raft"), filepath.Join(cache, "capsize")} {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	runAndSimulate(t, copied, env)
+}
+
+// runAndSimulate lets a checker outside of any checkout test the reference node, and build a simulator for a user's program.
+func runAndSimulate(t *testing.T, checker string, env []string) {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../../docs/examples/unchanged")); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range []string{
+		"run --nodes=3 --time-limit=5s --seed=3 --min-ok=10",
+		"simulate --system=store.yaml --nemesis=kill --seed=1 --seeds=2",
+	} {
+		if out := command(t, dir, env, checker, strings.Fields(args)...); !strings.Contains(out, "VALID") {
+			t.Errorf("checker %s prints no verdict:\n%s", args, out)
+		}
+	}
 }
 
 func write(t *testing.T, path, text string) {
