@@ -90,6 +90,9 @@ func flagsIn(command, help string) (lines []string) {
 func acceptedFlagsOfRun(t *testing.T, command string) (lines []string) {
 	argv := append(strings.Fields(command), "--help")
 	for field := range reflect.TypeFor[harness.Plan]().Fields() {
+		if !field.IsExported() {
+			continue
+		}
 		flag, _, _ := strings.Cut("--"+field.Tag.Get("yaml"), ",")
 		if field.Type.Kind() == reflect.Bool || field.Type == reflect.TypeFor[*bool]() {
 			argv, lines = append(argv, flag), append(lines, command+" "+flag)
@@ -147,7 +150,7 @@ func flags(t *testing.T) (lines []string) {
 			lines = append(lines, "checker run --"+flag+"="+value)
 		}
 	}
-	return append(lines, declaredFlags(t)...)
+	return lines
 }
 
 // ruleNames returns the topics and the rules, which command lines and the scripts of saved schedules name.
@@ -160,7 +163,7 @@ func ruleNames(t *testing.T) (names []string) {
 	return names
 }
 
-// variables returns the environment variables that set the keys of a plan, and those that the source names.
+// variables returns the environment variables that set the keys of a plan, and those that the docs name.
 func variables(t *testing.T) (lines []string) {
 	var settings []string
 	for _, key := range keysOf[harness.Plan]("") {

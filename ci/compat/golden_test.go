@@ -16,30 +16,30 @@ var surfaces = map[string]func(*testing.T) []string{
 }
 
 func TestEverythingThatWasReleasedStillExists(t *testing.T) {
+	if *update {
+		write(t, withdrawalsFile, withdrawalsHeader)
+	}
+	rows, err := parseWithdrawals(read(t, withdrawalsFile))
+	must(t, err)
+	steps := read(t, filepath.Join(root, "CHANGELOG.md")) + read(t, filepath.Join(root, "docs", "upgrade.md"))
 	for name, surface := range surfaces {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			path, present := filepath.Join("testdata", name+".txt"), surface(t)
 			if *update {
-				extend(t, path, present)
+				slices.Sort(present)
+				present = slices.Compact(present)
+				write(t, path, strings.Join(present, "\n")+"\n")
 			}
 			golden := read(t, path)
 			if strings.Count(golden, "\n") < 10 {
 				t.Errorf("%s is almost empty", path)
 			}
-			for _, line := range missing(golden, present) {
-				t.Errorf("%q was released, and is gone or has changed", line)
+			for _, problem := range breaches(golden, present, rows[name], steps) {
+				t.Error(problem)
 			}
 		})
 	}
-}
-
-// extend adds lines to a golden file. It removes none, so the file has those of all releases.
-func extend(t *testing.T, path string, lines []string) {
-	before, _ := os.ReadFile(path) // a new surface has no file
-	lines = slices.AppendSeq(slices.Clone(lines), strings.FieldsFuncSeq(string(before), func(r rune) bool { return r == '\n' }))
-	slices.Sort(lines)
-	write(t, path, strings.Join(slices.Compact(lines), "\n")+"\n")
 }
 
 // missing returns the lines of a golden file that are not present.

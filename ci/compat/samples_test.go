@@ -54,6 +54,13 @@ func eachSample(t *testing.T, pattern string, test func(t *testing.T, name strin
 	}
 }
 
+// renamedCounts gives the counts of old samples their present names, which the docs do not promise.
+var renamedCounts = strings.NewReplacer(
+	"acknowledged elements followed to the end", "acknowledged elements checked at the end",
+	"of unknown outcome that turned up", "indeterminate elements that were added",
+	"changes told to watchers", "changes received by watchers",
+)
+
 func TestAnOldRunHasTheSameVerdict(t *testing.T) {
 	eachSample(t, "run-*.zip", func(t *testing.T, name string) {
 		dir := harness.Directory(unpack(t, name))
@@ -75,7 +82,7 @@ func TestAnOldRunHasTheSameVerdict(t *testing.T) {
 		var written harness.Judgement
 		must(t, json.Unmarshal([]byte(read(t, dir.Verdict())), &written))
 		present := outcomes(written.Results)
-		for _, line := range missing(strings.Join(outcomes(want.Results), "\n"), present) {
+		for _, line := range missing(renamedCounts.Replace(strings.Join(outcomes(want.Results), "\n")), present) {
 			t.Errorf("the result was %q, and the results are now %q", line, present)
 		}
 	})

@@ -9,15 +9,16 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-// This file finds in the source what neither an exported type nor a help text shows.
+// This file finds in the source what the docs promise, and neither an exported type nor a help text shows.
 
-// inspect calls visit with the nodes of the Go files below a directory, except tests, and with each file's directory.
-func inspect(t *testing.T, below string, visit func(dir string, node ast.Node)) {
+// inspect calls visit with the nodes of the Go files below a directory, except tests.
+func inspect(t *testing.T, below string, visit func(ast.Node)) {
 	t.Helper()
 	err := filepath.WalkDir(filepath.Join(root, below), func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
@@ -27,9 +28,10 @@ func inspect(t *testing.T, below string, visit func(dir string, node ast.Node)) 
 		if err != nil {
 			return err
 		}
-		dir, err := filepath.Rel(root, filepath.Dir(path))
-		ast.Inspect(file, func(node ast.Node) bool { visit(filepath.ToSlash(dir), node); return true })
-		return err
+		for node := range ast.Preorder(file) {
+			visit(node)
+		}
+		return nil
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -58,46 +60,52 @@ func callOf(node ast.Node) (function, argument string) {
 	return "", ""
 }
 
-var flagFunction = regexp.MustCompile(`^flags?\.(String|Bool|U?[iI]nt(64)?|Float64|Duration|Func|Text)?(Var)?$|\.Flag$`)
-
-// declaredFlags returns the flags of the programs outside of cmd: the nodes on Raft libraries, and the tools in ci.
-func declaredFlags(t *testing.T) (lines []string) {
-	for _, below := range []string{"systems", "ci/soak", "ci/storm"} {
-		inspect(t, below, func(dir string, node ast.Node) {
-			if function, name := callOf(node); flagFunction.MatchString(function) {
-				lines = append(lines, dir+" --"+name)
-			}
-		})
+// userDocs returns the text of the README and of the pages in docs.
+func userDocs(t *testing.T) string {
+	pages, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
+	must(t, err)
+	var text strings.Builder
+	for _, page := range append(pages, filepath.Join(root, "README.md")) {
+		text.WriteString(read(t, page))
 	}
-	return lines
+	return text.String()
+}
+
+// promised returns the names that count. A new baseline gets only those that the docs show. A comparison gets all,
+// because a name keeps working when the docs no longer mention it.
+func promised(names []string, docs string) []string {
+	if !*update {
+		return names
+	}
+	shown := regexp.MustCompile(`[\w-]+`).FindAllString(docs, -1)
+	return slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(shown, name) })
 }
 
 var (
-	variableName = regexp.MustCompile(`^([A-Z]+(?:_[A-Z]+)+)=?$`)
-	// notForUsers matches the variables that one process of Capsize sets for another, and names that are no variables.
-	notForUsers = regexp.MustCompile(`^(CAPSIZE_(SIMULATION|AGENT_WORKER|MAELSTROM_BRIDGE)|(CGO|RLIMIT|NET|SYS|AUDIT|PRETTY)_)`)
+	variableName = regexp.MustCompile(`^([A-Z]+(?:_[A-Z]+)+)(?:=.*)?$`)
+	// notForUsers matches the variable of Capsize's own tests, and the constants of Linux and gRPC that the docs show.
+	notForUsers = regexp.MustCompile(`^(CAP|RLIMIT|NET|SYS|AUDIT)_|^CAPSIZE_TEST_LEVEL$|_(EXISTS|EXCEEDED|FOUND|EXHAUSTED)$`)
 )
 
-// namedVariables returns the environment variables that the product reads or sets, wherever their names stand.
-func namedVariables(t *testing.T) (lines []string) {
+// namedVariables returns the environment variables of the docs that the product reads or sets.
+func namedVariables(t *testing.T) (names []string) {
 	for _, below := range []string{
 		"capsizetest", "cli", "clusters", "harness", "internal", "nemesis", "reports", "simulation", "systems",
 	} {
-		inspect(t, below, func(dir string, node ast.Node) {
-			match := variableName.FindStringSubmatch(literal(node))
-			if match != nil && dir != "internal/base/testenv" && !notForUsers.MatchString(match[1]) {
-				lines = append(lines, match[1])
+		inspect(t, below, func(node ast.Node) {
+			if match := variableName.FindStringSubmatch(literal(node)); match != nil && !notForUsers.MatchString(match[1]) {
+				names = append(names, match[1])
 			}
 		})
 	}
-	return lines
+	return promised(names, userDocs(t))
 }
 
 var routePattern = regexp.MustCompile(`^([A-Z]+ )?/[\w{}$./]*$`)
 
 // routes returns the routes of the reference node, of the web pages, and of the nodes on Raft libraries.
 func routes(t *testing.T) (lines []string) {
-	inspect(t, "raftnode/server", func(_ string, node ast.Node) {
+	inspect(t, "raftnode/server", func(node ast.Node) {
 		if row, ok := node.(*ast.CompositeLit); ok && len(row.Elts) == 3 && literal(row.Elts[1]) != "" {
 			if first := literal(row.Elts[0]); strings.HasPrefix(first, "raftnode_") {
 				lines = append(lines, "raftnode metric "+first)
@@ -109,12 +117,12 @@ func routes(t *testing.T) (lines []string) {
 			lines = append(lines, "raftnode ?"+name)
 		}
 	})
-	inspect(t, "internal/commands/serve", func(_ string, node ast.Node) {
+	inspect(t, "internal/commands/serve", func(node ast.Node) {
 		if entry, ok := node.(*ast.KeyValueExpr); ok && routePattern.MatchString(literal(entry.Key)) {
 			lines = append(lines, "checker serve "+literal(entry.Key))
 		}
 	})
-	inspect(t, "systems/library/store", func(_ string, node ast.Node) {
+	inspect(t, "systems/library/store", func(node ast.Node) {
 		if function, pattern := callOf(node); strings.HasSuffix(function, ".HandleFunc") {
 			lines = append(lines, "library store "+pattern)
 		}
@@ -122,25 +130,18 @@ func routes(t *testing.T) (lines []string) {
 	return lines
 }
 
-// taggedFields returns the JSON fields of the structs below a directory, each with the name of its function or type.
-func taggedFields(t *testing.T, below string) (lines []string) {
-	var owner string
-	var end token.Pos
-	inspect(t, below, func(_ string, node ast.Node) {
-		switch node := node.(type) {
-		case *ast.File:
-			end = 0
-		case *ast.FuncDecl:
-			owner, end = node.Name.Name, node.End()
-		case *ast.TypeSpec:
-			if node.Pos() > end {
-				owner = node.Name.Name
-			}
-		case *ast.Field:
-			if name, _, _ := strings.Cut(reflect.StructTag(literal(node.Tag)).Get("json"), ","); name != "" {
-				lines = append(lines, below+" "+owner+" ."+name)
-			}
+// taggedFields returns the JSON fields of the structs below a directory that a page of the docs describes. The lines name
+// that page and nothing of the source, so that packages and types can move.
+func taggedFields(t *testing.T, below, page string) (lines []string) {
+	var names []string
+	inspect(t, below, func(node ast.Node) {
+		if field, ok := node.(*ast.Field); ok {
+			name, _, _ := strings.Cut(reflect.StructTag(literal(field.Tag)).Get("json"), ",")
+			names = append(names, name)
 		}
 	})
+	for _, name := range promised(names, read(t, filepath.Join(root, "docs", page))) {
+		lines = append(lines, page+" ."+name)
+	}
 	return lines
 }
