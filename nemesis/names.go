@@ -1,8 +1,6 @@
 package nemesis
 
-import (
-	"github.com/capsize-raft/capsize/nemesis/schedule"
-)
+import "github.com/capsize-raft/capsize/nemesis/schedule"
 
 // These types of package schedule occur in the methods of a [Fault] and in a schedule.
 type (

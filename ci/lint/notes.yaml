@@ -71,8 +71,8 @@
     --time-limit, --rate, --concurrency and the faults that the user has chosen leave no occasion for this check. The
     run must still meet every need of a valid run.
   notes:
-    - "check: the clients did not ask every node of"
-    - "check: while faults were active, no connected quorum stayed"
+    - "checkers: the clients did not ask every node of"
+    - "checkers: while faults were active, no connected quorum stayed"
     - "traces: no write of an entry lies between two"
     - "verdict: no compare-and-swap got an answer while the cluster"
     - "verdict: the first fault began so late that only"
@@ -534,7 +534,7 @@
     The texts have their own rows, in the packages that write them.
   notes:
     - "announce: Note adds note: + text"
-    - "check: Skipped adds why"
+    - "checkers: Skipped adds why"
     - "cli: searchOf adds slices.Concat(r.Lost, r.Notes)"
     - "historyfile: conclude adds h.describe()"
     - "historyfile: note adds text"
