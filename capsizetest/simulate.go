@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // Simulate is "checker simulate --system path": it builds the Go package that a system file names, and searches for
@@ -41,7 +42,7 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 	result, err := search.Run(t.Context(), options)
 	var text strings.Builder
 	if err == nil {
-		err = result.WriteText(&text, false)
+		err = reports.WriteSearchText(&text, result, false)
 	}
 	switch {
 	case err != nil:

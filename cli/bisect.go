@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // bisectStatus has the exit status of each outcome.
@@ -55,7 +55,7 @@ or the bad commit does not fail, 3 the harness failed.`,
 			}
 			*status = bisectStatus[result.Outcome]
 			if result.Outcome == bisect.Found {
-				if err := bisect.AddToReports(options.Run, reports.Lines(result.String())); err != nil {
+				if err := bisect.AddToReports(options.Run, mask.Lines(result.String())); err != nil {
 					result.Notes = append(result.Notes, "the reports of the run do not name the commit: "+err.Error())
 				}
 			}
@@ -81,7 +81,7 @@ const maxListedCommits = 20
 
 func describeBisection(result *bisect.Result) string {
 	var text strings.Builder
-	line := func(label string, value any) { fmt.Fprintf(&text, "%-9s%s\n", label, reports.Lines(fmt.Sprint(value))) }
+	line := func(label string, value any) { fmt.Fprintf(&text, "%-9s%s\n", label, mask.Lines(fmt.Sprint(value))) }
 	line("result", result.Evidence)
 	label := "suspect"
 	if result.Outcome == bisect.Found {

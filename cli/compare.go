@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/compare"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -104,7 +105,7 @@ func completeComparison(cmd *cobra.Command, systems []string, o *compare.Options
 }
 
 // showComparison saves and prints the result of a comparison.
-func showComparison(cmd *cobra.Command, runs string, comparison *reports.Comparison) error {
+func showComparison(cmd *cobra.Command, runs string, comparison *results.Comparison) error {
 	path, err := compare.Save(runs, comparison)
 	if err != nil {
 		return err

@@ -2,13 +2,16 @@ package cli
 
 import (
 	"cmp"
+	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
@@ -70,7 +73,7 @@ wrong usage.`,
 		"extra time for repeating and shrinking failures; 0 for none (default: the budget, at most 5m)")
 	// Only checker nightly passes these flags, to the searches that it starts.
 	f.Func("after", "file with the rotation of earlier searches", func(file string) error {
-		options.After = new(reports.Rotation)
+		options.After = new(results.Rotation)
 		return rundir.ReadJSON(file, options.After)
 	})
 	f.BoolVar(&options.NewSeedsOnly, "new-seeds", false, "with --variants: keep the seed of the run in none of them")
@@ -103,13 +106,13 @@ func explore(
 		return err
 	}
 	if err != nil { // such as a Job that could not be removed
-		result.Notes = append(result.Notes, reports.Lines(err.Error()))
+		result.Notes = append(result.Notes, mask.Lines(err.Error()))
 	}
 	result.Notes = append(result.Notes, nightly.Recognize(options.Plan.Runs, result)...)
 	*status = harness.Status(result.Status)
 	message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}
 	if len(result.Failures) > 0 {
-		message = result.Failures[0].Run
+		message = reports.RunOf(result.Failures[0].Run)
 	}
 	notify(message)
 	return showExploration(cmd, result)
@@ -122,26 +125,33 @@ func setProgress(cmd *cobra.Command, options *search.Options) {
 }
 
 // showExploration prints the result of a search, and adds it to the CI job.
-func showExploration(cmd *cobra.Command, result *reports.Exploration) error {
-	defer addToJob(wantsJSON(cmd), result.WriteAnnotations, result.WriteSummary)
+func showExploration(cmd *cobra.Command, result *results.Exploration) error {
+	defer addSearchToJob(wantsJSON(cmd), result)
 	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the result", result)
 	}
+	write := reports.WriteSearchText
 	if isQuiet(cmd) {
-		return printReport(cmd, result.WriteBrief)
+		write = reports.WriteSearchBrief
 	}
-	return printReport(cmd, result.WriteText)
+	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, result, colour) })
+}
+
+func addSearchToJob(asJSON bool, result *results.Exploration) {
+	addToJob(asJSON, func(w io.Writer) error {
+		return reports.WriteSearchAnnotations(w, result)
+	}, func(w io.Writer) error { return reports.WriteSearchSummary(w, result) })
 }
 
 // runExploration runs a search here or on workers. With --dry-run it returns nil.
-func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options) (*reports.Exploration, error) {
+func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options) (*results.Exploration, error) {
 	if workers.count == 0 {
 		o.Progress = func(tests, failures int) {
 			workers.pod.Report(jobs.Progress{Done: tests, Findings: failures})
 		}
 		if o.After != nil && wantsJSON(cmd) {
 			// The night that has started this search reads the results so far. If it has ended, nobody needs them.
-			o.Interim = func(e *reports.Exploration) { _ = printJSON(cmd.OutOrStdout(), "the result so far", e) }
+			o.Interim = func(e *results.Exploration) { _ = printJSON(cmd.OutOrStdout(), "the result so far", e) }
 		}
 		return search.Run(cmd.Context(), o)
 	}
@@ -152,7 +162,7 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options
 	return onWorkers(cmd, workers, division{
 		unit: "test", units: uint64(o.Tests), seed: cmp.Or(o.Plan.Seed, harness.NewSeed()), budget: o.Budget + o.Shrink,
 		collect: o.Collect, runs: o.Plan.Runs, out: o.Out, plans: []harness.Plan{o.Plan},
-	}, func(r *jobs.Results) (*reports.Exploration, error) {
+	}, func(r *jobs.Results) (*results.Exploration, error) {
 		return r.Exploration(changed, cmd.Context().Err() != nil)
 	})
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // resultOf runs a command with --json. It fails the test unless the standard output is one value and nothing else.
@@ -42,7 +42,7 @@ func TestANightlyRunIsPrintedAsJSONAndKeepsItsStatus(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(part, "nightly.json"), []byte(record), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		night, status := resultOf[reports.Night](t, "nightly", "merge", part, "--runs", t.TempDir())
+		night, status := resultOf[results.Night](t, "nightly", "merge", part, "--runs", t.TempDir())
 		if status != want || night.Status != int(want) || len(night.Tests) != 1 || night.Tests[0].Name != "mine-register" {
 			t.Errorf("a test that is %s: exit status %d, %+v", outcome, status, night)
 		}

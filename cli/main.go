@@ -23,13 +23,13 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/systems/maelstrom"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Main runs the command line of this process, and exits with its status.
@@ -65,7 +65,7 @@ func execute(args []string) harness.Status {
 	if err == nil {
 		return status
 	}
-	fmt.Fprintln(errOut, "checker:", shortenWords(reports.Lines(err.Error())))
+	fmt.Fprintln(errOut, "checker:", shortenWords(mask.Lines(err.Error())))
 	if errors.As(err, new(*harness.UsageError)) {
 		return harness.StatusUsage
 	}
@@ -247,7 +247,7 @@ func newVersion() *cobra.Command {
 // announceBuilds lets a command say on standard error what it builds, unless it has --quiet.
 func announceBuilds(cmd *cobra.Command) {
 	line := &progress.Line{Out: progressTo(cmd, cmd.ErrOrStderr())}
-	cmd.SetContext(announce.To(cmd.Context(), func(text string) { line.Say(reports.Lines(text)) }))
+	cmd.SetContext(announce.To(cmd.Context(), func(text string) { line.Say(mask.Lines(text)) }))
 }
 
 // announceWork says how long a command may take before it starts, even with --quiet, if that is more than a few

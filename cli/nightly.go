@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -165,7 +166,7 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 
 // incompleteNight returns the error that has ended a nightly run, whose record may be nil. If a test had failed before,
 // it shows that, and keeps its status.
-func incompleteNight(cmd *cobra.Command, night *reports.Night, err error, status *harness.Status) error {
+func incompleteNight(cmd *cobra.Command, night *results.Night, err error, status *harness.Status) error {
 	if night != nil && harness.Status(night.Status) == harness.StatusInvalid {
 		*status = harness.StatusInvalid
 		_ = reports.WriteNightText(textOutput(cmd), night, "none", false) // the first error is the one to report
@@ -173,7 +174,7 @@ func incompleteNight(cmd *cobra.Command, night *reports.Night, err error, status
 	return err
 }
 
-func reportNight(cmd *cobra.Command, night *reports.Night, dir string, status *harness.Status) error {
+func reportNight(cmd *cobra.Command, night *results.Night, dir string, status *harness.Status) error {
 	*status = harness.Status(night.Status)
 	defer addToJob(wantsJSON(cmd), func(w io.Writer) error {
 		return reports.WriteNightAnnotations(w, night)
@@ -240,7 +241,7 @@ func (f nightFlags) seedOf() uint64 {
 }
 
 // runNight runs a matrix here or on workers. With --dry-run it returns nil.
-func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*reports.Night, string, error) {
+func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*results.Night, string, error) {
 	if flags.workers.count > 0 {
 		return nightOnWorkers(cmd, matrix, flags)
 	}
@@ -268,8 +269,8 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 			_, err := harness.TraitsOf(ctx, plan)
 			return err
 		},
-		Progress: func(night *reports.Night) {
-			failed := len(lists.Filter(night.Tests, func(t reports.NightTest) bool { return t.Red() }))
+		Progress: func(night *results.Night) {
+			failed := len(lists.Filter(night.Tests, func(t results.NightTest) bool { return t.Red() }))
 			flags.workers.pod.Report(jobs.Progress{Done: night.Ran(), Findings: failed})
 			if flags.workers.pod != nil && failed > 0 && !flags.collect {
 				stop()
@@ -278,7 +279,7 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	})
 }
 
-func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*reports.Night, string, error) {
+func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*results.Night, string, error) {
 	flags.seed = flags.seedOf() // the date may change meanwhile
 	tests, _, err := nightly.Tests(matrix, flags.only, flags.seed)
 	if err != nil {
@@ -299,7 +300,7 @@ func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags
 		d.arguments = []string{d.matrix}
 	}
 	var dir string
-	night, err := onWorkers(cmd, &flags.workers, d, func(r *jobs.Results) (night *reports.Night, err error) {
+	night, err := onWorkers(cmd, &flags.workers, d, func(r *jobs.Results) (night *results.Night, err error) {
 		night, dir, err = r.Night(rerunNightly(cmd, flags))
 		return night, err
 	})

@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -94,7 +95,7 @@ func post(ctx context.Context, to *url.URL, write func(io.Writer) error) error {
 	return nil
 }
 
-func notifyNight(cmd *cobra.Command, to *url.URL, night *reports.Night) {
+func notifyNight(cmd *cobra.Command, to *url.URL, night *results.Night) {
 	notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteNightMessage(w, night) })
 }
 

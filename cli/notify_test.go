@@ -15,10 +15,11 @@ import (
 	"github.com/yuin/goldmark/v2/parser"
 	"github.com/yuin/goldmark/v2/renderer/html"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-func notified(t *testing.T, address string, night *reports.Night) (errOut string) {
+func notified(t *testing.T, address string, night *results.Night) (errOut string) {
 	t.Helper()
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
@@ -46,8 +47,8 @@ func TestAWebhookReceivesTheResultWithoutMentions(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	night := &reports.Night{Status: 1, Tests: []reports.NightTest{
-		{Name: "etcd-register-kill", System: "etcd", Outcome: reports.Invalid, Run: &reports.NightRun{Headline: "<!channel> @room a stale read"}},
+	night := &results.Night{Status: 1, Tests: []results.NightTest{
+		{Name: "etcd-register-kill", System: "etcd", Outcome: results.Invalid, Run: &results.NightRun{Headline: "<!channel> @room a stale read"}},
 	}}
 	if trouble := notified(t, server.URL+"/secret", night); trouble != "" {
 		t.Error(trouble)

@@ -101,7 +101,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 		return nil, nil, fmt.Errorf("run variants of the test: %w", err)
 	}
 	if len(search.Failures) > 0 {
-		report = search.Failures[0].Run
+		report = reports.RunOf(search.Failures[0].Run)
 		judgement, err = rundir.LoadJudgement(rundir.Directory(report.Dir))
 		return judgement, report, err
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/serve"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func newServe() *cobra.Command {
@@ -66,5 +66,5 @@ func mentionServe(cmd *cobra.Command, runs string, length time.Duration) {
 	if runs != harness.DefaultPlan().Runs {
 		command += " --runs " + words.Shell(runs)
 	}
-	fmt.Fprintln(progressTo(cmd, cmd.ErrOrStderr()), "to watch in a browser:", reports.Lines(command))
+	fmt.Fprintln(progressTo(cmd, cmd.ErrOrStderr()), "to watch in a browser:", mask.Lines(command))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/search/shrink"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -101,7 +102,7 @@ func describeShrunk(result *shrink.Result) string {
 		result.Before, result.After, result.Runs, result.Checker)
 	if result.Otherwise != "" {
 		text = fmt.Sprintf("test    %s\n        is not made smaller, because it fails again only in another way: %s\n",
-			result.Before, reports.Lines(result.Otherwise))
+			result.Before, mask.Lines(result.Otherwise))
 	}
 	if len(result.OtherKinds) > 0 {
 		text += fmt.Sprintf("        the unchanged test failed again only in other ways, so these count too: %s\n",
@@ -111,7 +112,7 @@ func describeShrunk(result *shrink.Result) string {
 		text += "        the time ran out, so run checker shrink again to look for a smaller test\n"
 	}
 	if len(result.Needs) > 0 {
-		text += fmt.Sprintf("needs   %s\n", reports.Lines(strings.Join(result.Needs, ", ")))
+		text += fmt.Sprintf("needs   %s\n", mask.Lines(strings.Join(result.Needs, ", ")))
 	}
 	return text + fmt.Sprintf("report  %s\nrerun   %s\n", result.Report, result.Command)
 }

@@ -13,11 +13,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -277,7 +279,7 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 		fmt.Fprintln(out, why)
 	}
 	if result.Error != "" {
-		fmt.Fprintln(out, reports.Lines(result.Error))
+		fmt.Fprintln(out, mask.Lines(result.Error))
 	}
 	spent := time.Since(began)
 	fmt.Fprintln(progressTo(cmd, out), describe(*result, spent))
@@ -292,18 +294,18 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 		printLine(progressTo(cmd, out), "note: %s", onlyLowestSeed)
 	}
 	if showPage(cmd, out, s.Plan.Runs, search) {
-		addToJob(false, search.WriteAnnotations, search.WriteSummary)
+		addSearchToJob(false, search)
 	}
 	return unwritten
 }
 
 // printLine prints a line of the result of a sweep, which may quote the system.
 func printLine(out io.Writer, format string, args ...any) {
-	_ = printResult(out, reports.Lines(fmt.Sprintf(format, args...))+"\n") // the verdict stands without it
+	_ = printResult(out, mask.Lines(fmt.Sprintf(format, args...))+"\n") // the verdict stands without it
 }
 
 // showPage saves a sweep and prints the path of its page. An error is only a warning, because the verdict stands.
-func showPage(cmd *cobra.Command, out io.Writer, runs string, search *reports.Exploration) (saved bool) {
+func showPage(cmd *cobra.Command, out io.Writer, runs string, search *results.Exploration) (saved bool) {
 	if err := publish.Exploration(runs, search); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
 		return false

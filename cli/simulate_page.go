@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -32,10 +34,10 @@ const onlyLowestSeed = "only the lowest invalid seed is shown, although later on
 // searchOf returns a sweep in the form that all searches have, so that it gets the same page.
 func searchOf(
 	s *harness.Sweep, r *harness.SweepResult, findings []savedFinding, began time.Time, spent time.Duration,
-) *reports.Exploration {
+) *results.Exploration {
 	status := r.Status()
-	e := &reports.Exploration{
-		Verdict: status.String(), Status: int(status), Headline: reports.Lines(r.Headline()),
+	e := &results.Exploration{
+		Verdict: status.String(), Status: int(status), Headline: mask.Lines(r.Headline()),
 		Name: cmp.Or(s.Plan.Name, "simulate-"+s.Plan.System), System: s.Plan.System, Seed: s.Plan.Seed, Virtual: r.Virtual,
 		Decided: int(r.Judged[harness.StatusValid] + r.Judged[harness.StatusInvalid]),
 		Failed:  int(r.Judged[harness.StatusFailed]),
@@ -52,10 +54,10 @@ func searchOf(
 		e.Notes = append(e.Notes, words.Plural(int(r.Scripts), "seed")+" first ran the script of a rule, or random moves")
 	}
 	if r.Error != "" {
-		e.Notes = append(e.Notes, reports.Lines(r.Error))
+		e.Notes = append(e.Notes, mask.Lines(r.Error))
 	}
 	for _, f := range findings {
-		hasSeed := func(t reports.ListedTest) bool { return t.Seed == f.Seed }
+		hasSeed := func(t results.ListedTest) bool { return t.Seed == f.Seed }
 		if i := slices.IndexFunc(e.Coverage.Listed, hasSeed); i >= 0 {
 			e.Coverage.Listed[i].Report = f.report()
 		}
@@ -70,7 +72,7 @@ func searchOf(
 	return e
 }
 
-func countFailed(failures []reports.Failure) (tests int) {
+func countFailed(failures []results.Failure) (tests int) {
 	for _, f := range failures {
 		tests += f.Tests
 	}
@@ -78,20 +80,21 @@ func countFailed(failures []reports.Failure) (tests int) {
 }
 
 // collect adds a seed to the failures or to the undecided tests of its search.
-func collect(e *reports.Exploration, f savedFinding) {
-	headline := reports.Lines(f.Headline)
+func collect(e *results.Exploration, f savedFinding) {
+	headline := mask.Lines(f.Headline)
 	if f.Status != harness.StatusInvalid {
-		tally.CollectUndecided(e, reports.Undecided{
+		tally.CollectUndecided(e, results.Undecided{
 			Reason: cmp.Or(f.Cause, f.Status.String()), Tests: 1, Example: fmt.Sprintf("Seed %d: %s", f.Seed, headline),
 			Report: f.report(),
 		})
 		return
 	}
-	added := tally.CollectFailure(e, reports.Failure{
+	run := cmp.Or(f.run, new(reports.Run))
+	added := tally.CollectFailure(e, results.Failure{
 		Kind: cmp.Or(f.Kind, f.Checker), Cause: f.Cause, Checker: f.Checker, Title: f.Title, Headline: headline, Tests: 1,
-		Rule: f.Rule, First: f.report(), Report: f.report(), Command: f.command, Run: cmp.Or(f.run, new(reports.Run)),
+		Rule: f.Rule, First: f.report(), Report: f.report(), Command: f.command, Run: &run.Run,
 	})
 	if added != nil {
-		added.LookAt = added.Run.Cause().Advice()
+		added.LookAt = run.Cause().Advice()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -156,7 +157,7 @@ func warnOfOtherPrograms(cmd *cobra.Command, repetition rundir.Directory) {
 	}
 	if changed := rundir.ChangedPrograms(cmd.Flag("config").Value.String(), facts.Program.Checksums); len(changed) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the checksum of %s differs from that in the saved test, so the history "+
-			"may differ too\n", reports.Lines(strings.Join(changed, ", ")))
+			"may differ too\n", mask.Lines(strings.Join(changed, ", ")))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/reports"
@@ -22,7 +23,7 @@ func (p *runProgress) Interval() time.Duration { return p.line.Interval(logInter
 
 // Say prints a permanent line. It may quote the system, so it loses its secrets and its control characters.
 func (p *runProgress) Say(format string, args ...any) {
-	p.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), p.line.Width()))
+	p.line.Say(reports.Wrap(mask.Lines(fmt.Sprintf(format, args...)), p.line.Width()))
 }
 
 // Show prints the current state.

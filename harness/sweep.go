@@ -12,14 +12,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/simulation/reference"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Sweep simulates a plan with many seeds, on all processors.
@@ -58,7 +59,7 @@ type SweepResult struct {
 	Interrupted bool              `json:"interrupted,omitempty"` // its context ended before all seeds were judged
 	Notes       []string          `json:"notes,omitempty"`       // how tests were weaker than they seem
 	// Coverage is what the seeds have reached. Only the final result has it, and only with [Sweep].Cover.
-	Coverage *reports.Coverage `json:"coverage,omitempty"`
+	Coverage *results.Coverage `json:"coverage,omitempty"`
 }
 
 // Finding is a seed whose simulation was not valid.
@@ -215,7 +216,7 @@ func (s *sweeping) stop() {
 func (s *sweeping) add(j judged) {
 	plan := j.simulation.plan
 	reached := coverage.Test{Results: j.Results,
-		Seed: plan.Seed, Verdict: j.Verdict, Title: reports.Lines(j.Title), Workload: plan.Workload, Nodes: plan.Nodes,
+		Seed: plan.Seed, Verdict: j.Verdict, Title: mask.Lines(j.Title), Workload: plan.Workload, Nodes: plan.Nodes,
 		Rule: j.simulation.rule()}
 	if s.Cover {
 		reached.States = coverage.States(plan.nodeNames(), coverage.AimedAt(j.history))

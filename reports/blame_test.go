@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
 )
@@ -96,11 +97,11 @@ func TestALossWithoutEvidenceBlamesNoNode(t *testing.T) {
 func TestAWarningStandsBesideTheVerdict(t *testing.T) {
 	const warning = "a connected quorum did not serve"
 	r := validRun(10)
-	search := &Exploration{Verdict: "valid", Headline: "No violation"}
+	search := &results.Exploration{Verdict: "valid", Headline: "No violation"}
 	for _, warnings := range [][]string{nil, {warning}} {
 		r.Warnings, search.Warnings = warnings, warnings
 		var text, page, summary strings.Builder
-		err := errors.Join(search.WriteText(&text, false), search.WriteHTML(&page), search.WriteSummary(&summary))
+		err := errors.Join(WriteSearchText(&text, search, false), WriteSearchHTML(&page, search), WriteSearchSummary(&summary, search))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // WriteBrief writes only the verdict of a run, its seed, the path of its report and the command that repeats it. It
@@ -23,10 +24,10 @@ func WriteBrief(w io.Writer, r *Run, colour bool) error {
 	return err
 }
 
-// WriteBrief writes only the verdict of a search, the title of each failure with the command that repeats it, the seed
-// and the path of the page.
-func (e *Exploration) WriteBrief(w io.Writer, colour bool) error {
-	e = mask.Record(e)
+// WriteSearchBrief writes only the verdict of a search, the title of each failure with the command that repeats it, the
+// seed and the path of the page.
+func WriteSearchBrief(w io.Writer, record *results.Exploration, colour bool) error {
+	e := search{mask.Record(record)}
 	t := &terminal{colour: colour}
 	t.verdict(e.Verdict, e.Headline)
 	t.lostChecks(e)
@@ -46,11 +47,11 @@ func (e *Exploration) WriteBrief(w io.Writer, colour bool) error {
 
 // WriteNightBrief writes only the verdict of a nightly run, its failures, its seed, the path of its page and the
 // command that repeats it.
-func WriteNightBrief(w io.Writer, n *Night, page string, colour bool) error {
-	n = mask.Record(n)
+func WriteNightBrief(w io.Writer, record *results.Night, page string, colour bool) error {
+	n := night{mask.Record(record)}
 	t := &terminal{colour: colour}
 	t.verdict(n.Verdict(), n.Headline())
-	for _, g := range n.failures() {
+	for _, g := range n.groups(n.OpenBugs()) {
 		t.item("failure", g.First.Title()+": "+oneLine(g.What()))
 	}
 	for _, orphan := range n.Orphans {
@@ -98,4 +99,6 @@ func (t *terminal) troubleshooting(isNeeded bool) {
 // Troubleshooting names the page that says what to do about a result which decides nothing.
 const Troubleshooting = "docs/troubleshooting.md in Capsize's repository"
 
-func isUndecided(verdict string) bool { return verdict != string(Valid) && verdict != string(Invalid) }
+func isUndecided(verdict string) bool {
+	return verdict != string(results.Valid) && verdict != string(results.Invalid)
+}

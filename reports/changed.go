@@ -6,58 +6,16 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-)
-
-// ChangedCode says which changed lines of a Go program the tests of a search have run.
-type ChangedCode struct {
-	// Base is the commit with which the source was compared, and BaseChoice says why. Both are empty if there is none.
-	Base       string `json:"base,omitempty" mask:"-"`
-	BaseChoice string `json:"baseChoice,omitempty"`
-	// Ran counts the changed lines that have run completely, and Places has all others.
-	Ran    int            `json:"ran"`
-	Places []ChangedPlace `json:"places,omitempty"`
-	// Problems say why changes may be missing.
-	Problems []string `json:"problems,omitempty"`
-}
-
-// ChangedPlace is a range of changed lines that have the same state.
-type ChangedPlace struct {
-	// File is relative to the root of the repository.
-	File     string `json:"file" mask:"-"`
-	Line     int    `json:"line"`
-	LastLine int    `json:"lastLine"`
-	// Lines counts the lines in the range that have code. Removed code counts as one line.
-	Lines int       `json:"lines"`
-	State LineState `json:"state" mask:"-"`
-	// Text is the beginning of the first line.
-	Text string `json:"text"`
-}
-
-// LineState says why a changed line does not count as run.
-type LineState string
-
-// The states of changed lines, which docs/library.md explains.
-const (
-	LineNeverRan         LineState = "never-ran"
-	LineRemovedUnreached LineState = "removed-unreached"
-	LineNeverTrue        LineState = "never-true"
-	LineNeverFalse       LineState = "never-false"
-	LineRanInPart        LineState = "ran-in-part"
-	LineNotCompiled      LineState = "not-compiled"
-	LineUncertain        LineState = "uncertain"
-	LineRemoved          LineState = "removed"
-	LineRemovedOutside   LineState = "removed-declaration"
-	LineDeclares         LineState = "declaration"
-	LineGenerated        LineState = "generated"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // changedGroup has the places with one state.
 type changedGroup struct {
-	state LineState
+	state results.LineState
 	// total is the word under which the summary counts the lines.
 	total  string
 	Label  string
-	Places []ChangedPlace
+	Places []results.ChangedPlace
 }
 
 const neverRan, ranInPart, notMeasured = "never ran", "ran in part", "cannot be measured"
@@ -67,33 +25,27 @@ const removedReached = "removed at a reached place"
 
 // changedGroups has the words for each state, the most important first.
 var changedGroups = []changedGroup{
-	{state: LineNeverRan, total: neverRan, Label: "never ran"},
-	{state: LineRemovedUnreached, total: neverRan, Label: "removed code, never reached"},
-	{state: LineNeverTrue, total: ranInPart, Label: "condition never true"},
-	{state: LineNeverFalse, total: ranInPart, Label: "condition never false"},
-	{state: LineRanInPart, total: ranInPart, Label: "ran in part"},
-	{state: LineNotCompiled, total: neverRan, Label: "not compiled into the nodes"},
-	{state: LineUncertain, total: notMeasured, Label: "may not have run"},
-	{state: LineRemoved, total: removedReached, Label: "removed code, place reached"},
-	{state: LineRemovedOutside, total: notMeasured, Label: "removed declarations"},
-	{state: LineDeclares, total: notMeasured, Label: "declarations"},
-	{state: LineGenerated, total: notMeasured, Label: "generated code"},
-}
-
-// String returns the place as file:line or file:line-line.
-func (p ChangedPlace) String() string {
-	if p.LastLine > p.Line {
-		return fmt.Sprintf("%s:%d-%d", p.File, p.Line, p.LastLine)
-	}
-	return fmt.Sprintf("%s:%d", p.File, p.Line)
+	{state: results.LineNeverRan, total: neverRan, Label: "never ran"},
+	{state: results.LineRemovedUnreached, total: neverRan, Label: "removed code, never reached"},
+	{state: results.LineNeverTrue, total: ranInPart, Label: "condition never true"},
+	{state: results.LineNeverFalse, total: ranInPart, Label: "condition never false"},
+	{state: results.LineRanInPart, total: ranInPart, Label: "ran in part"},
+	{state: results.LineNotCompiled, total: neverRan, Label: "not compiled into the nodes"},
+	{state: results.LineUncertain, total: notMeasured, Label: "may not have run"},
+	{state: results.LineRemoved, total: removedReached, Label: "removed code, place reached"},
+	{state: results.LineRemovedOutside, total: notMeasured, Label: "removed declarations"},
+	{state: results.LineDeclares, total: notMeasured, Label: "declarations"},
+	{state: results.LineGenerated, total: notMeasured, Label: "generated code"},
 }
 
 // isNotable reports whether there is anything to say beside the verdict.
-func (c *ChangedCode) isNotable() bool { return c != nil && c.Ran+len(c.Places)+len(c.Problems) > 0 }
+func isNotable(c *results.ChangedCode) bool {
+	return c != nil && c.Ran+len(c.Places)+len(c.Problems) > 0
+}
 
-func (c *ChangedCode) groups() (groups []changedGroup) {
+func changedGroupsOf(c *results.ChangedCode) (groups []changedGroup) {
 	for _, group := range changedGroups {
-		group.Places = lists.Filter(c.Places, func(p ChangedPlace) bool { return p.State == group.state })
+		group.Places = lists.Filter(c.Places, func(p results.ChangedPlace) bool { return p.State == group.state })
 		if len(group.Places) > 0 {
 			groups = append(groups, group)
 		}
@@ -101,14 +53,14 @@ func (c *ChangedCode) groups() (groups []changedGroup) {
 	return groups
 }
 
-// summary counts the changed lines, and adds the problems.
-func (c *ChangedCode) summary() string {
+// changedSummary counts the changed lines, and adds the problems.
+func changedSummary(c *results.ChangedCode) string {
 	if c.Base == "" {
 		return strings.Join(c.Problems, "; ")
 	}
 	all := c.Ran
 	totals := map[string]int{"ran": c.Ran}
-	for _, group := range c.groups() {
+	for _, group := range changedGroupsOf(c) {
 		for _, p := range group.Places {
 			totals[group.total] += p.Lines
 			all += p.Lines
@@ -129,10 +81,10 @@ func (c *ChangedCode) summary() string {
 // These bound the places that are named for each state. The page has all of them.
 const maxPlacesInTerminal, maxPlacesInHeading, maxPlacesInSummary = 8, 12, 50
 
-// fields returns the first places of each state.
-func (c *ChangedCode) fields(most int) []Field {
-	return lists.Map(c.groups(), func(group changedGroup) Field {
-		places := lists.Join(group.Places[:min(len(group.Places), most)], ", ", ChangedPlace.String)
+// changedFields returns the first places of each state.
+func changedFields(c *results.ChangedCode, most int) []Field {
+	return lists.Map(changedGroupsOf(c), func(group changedGroup) Field {
+		places := lists.Join(group.Places[:min(len(group.Places), most)], ", ", results.ChangedPlace.String)
 		if more := len(group.Places) - most; more > 0 {
 			places += fmt.Sprintf(" and %d more", more)
 		}
@@ -141,24 +93,24 @@ func (c *ChangedCode) fields(most int) []Field {
 }
 
 // changed writes the changed lines below the verdict of a search.
-func (t *terminal) changed(c *ChangedCode) {
-	if !c.isNotable() {
+func (t *terminal) changed(c *results.ChangedCode) {
+	if !isNotable(c) {
 		return
 	}
 	var text strings.Builder
-	text.WriteString(oneLine(c.summary()))
-	for _, field := range c.fields(maxPlacesInTerminal) {
+	text.WriteString(oneLine(changedSummary(c)))
+	for _, field := range changedFields(c, maxPlacesInTerminal) {
 		text.WriteString("\n" + field.Key + ": " + oneLine(field.Value))
 	}
 	t.item("changed", text.String())
 }
 
-func (c *ChangedCode) writeMarkdown(b *strings.Builder) {
-	if !c.isNotable() {
+func writeChanged(c *results.ChangedCode, b *strings.Builder) {
+	if !isNotable(c) {
 		return
 	}
-	fmt.Fprintf(b, "\n**Changed code:** %s\n\n", markdown(c.summary(), 1000))
-	writeList(b, c.fields(maxPlacesInSummary), 10_000)
+	fmt.Fprintf(b, "\n**Changed code:** %s\n\n", markdown(changedSummary(c), 1000))
+	writeList(b, changedFields(c, maxPlacesInSummary), 10_000)
 	// Without the rule, this list and the next one would be shown as one.
 	b.WriteString("\n---\n")
 }
@@ -172,12 +124,12 @@ type changedView struct {
 	IsComplete bool
 }
 
-func (c *ChangedCode) view() *changedView {
-	if !c.isNotable() {
+func viewChanged(c *results.ChangedCode) *changedView {
+	if !isNotable(c) {
 		return nil
 	}
 	return &changedView{
-		Summary: c.summary(), Fields: c.fields(maxPlacesInHeading), Groups: c.groups(),
+		Summary: changedSummary(c), Fields: changedFields(c, maxPlacesInHeading), Groups: changedGroupsOf(c),
 		IsComplete: len(c.Places)+len(c.Problems) == 0,
 	}
 }

@@ -4,20 +4,22 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestEveryReportOfASearchNamesTheChangedLinesThatNeverRan(t *testing.T) {
-	e := &Exploration{Headline: "The headline"}
-	changed := &ChangedCode{Base: "0123456789", BaseChoice: "v1", Ran: 5, Places: []ChangedPlace{
-		{File: "raft.go", Line: 7, LastLine: 9, Lines: 3, State: LineNeverRan, Text: "<script>"},
-		{File: "<script>\x1b.go", Line: 1, LastLine: 1, Lines: 1, State: LineNeverTrue},
+	e := &results.Exploration{Headline: "The headline"}
+	changed := &results.ChangedCode{Base: "0123456789", BaseChoice: "v1", Ran: 5, Places: []results.ChangedPlace{
+		{File: "raft.go", Line: 7, LastLine: 9, Lines: 3, State: results.LineNeverRan, Text: "<script>"},
+		{File: "<script>\x1b.go", Line: 1, LastLine: 1, Lines: 1, State: results.LineNeverTrue},
 	}}
 	for name, write := range map[string]func(io.Writer) error{
-		"page": e.WriteHTML, "summary": e.WriteSummary,
-		"text":       func(w io.Writer) error { return e.WriteText(w, false) },
-		"brief text": func(w io.Writer) error { return e.WriteBrief(w, false) },
+		"page": of(WriteSearchHTML, e), "summary": of(WriteSearchSummary, e),
+		"text":       func(w io.Writer) error { return WriteSearchText(w, e, false) },
+		"brief text": func(w io.Writer) error { return WriteSearchBrief(w, e, false) },
 	} {
-		textWith := func(c *ChangedCode) string {
+		textWith := func(c *results.ChangedCode) string {
 			var text strings.Builder
 			e.Coverage.Changed = c
 			if err := write(&text); err != nil {
@@ -39,7 +41,7 @@ func TestEveryReportOfASearchNamesTheChangedLinesThatNeverRan(t *testing.T) {
 			if strings.Contains(text, active) {
 				t.Errorf("the %s does not escape %q", name, active)
 			}
-			if name != "page" && textWith(&ChangedCode{Base: changed.Base}) != textWith(nil) {
+			if name != "page" && textWith(&results.ChangedCode{Base: changed.Base}) != textWith(nil) {
 				t.Errorf("the %s mentions changes although there are none", name)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -27,8 +28,8 @@ func measured(perSec float64, afterKill, afterPartition time.Duration) []checker
 }
 
 func TestRunsOfOneSystemArePutTogether(t *testing.T) {
-	runs := []ComparedRun{{Seed: 1, Verdict: "valid"}, {Seed: 2, Verdict: "invalid"}, {Seed: 3, Verdict: "valid"}}
-	c := Compared{System: "etcd", Runs: runs, Measures: rundir.Measure(
+	runs := []results.ComparedRun{{Seed: 1, Verdict: "valid"}, {Seed: 2, Verdict: "invalid"}, {Seed: 3, Verdict: "valid"}}
+	c := results.Compared{System: "etcd", Runs: runs, Measures: rundir.Measure(
 		measured(100, time.Second, 10*time.Millisecond), measured(100, 3*time.Second, -1), measured(400, 2*time.Second, 30*time.Millisecond),
 	)}
 	if c.Verdicts() != "1 invalid, 2 valid" || c.Served != 0.5 || c.P99 != 9*time.Millisecond {
@@ -50,9 +51,9 @@ func TestRunsOfOneSystemArePutTogether(t *testing.T) {
 
 func TestAComparisonNamesWhatWasNotValidAndInjectsNothing(t *testing.T) {
 	hostile := "<script>alert(1)</script>"
-	c := &Comparison{Seeds: []uint64{7}, Command: hostile, Systems: []Compared{
-		{System: "good", Runs: []ComparedRun{{Seed: 7, Verdict: "valid", Headline: "Every promise was kept."}}, Measures: rundir.Measure(measured(10, time.Second, time.Second))},
-		{System: hostile, Runs: []ComparedRun{{Seed: 7, Verdict: "invalid", Headline: "lost\x1b[2J a write " + hostile, Dir: "runs/x"}}},
+	c := &results.Comparison{Seeds: []uint64{7}, Command: hostile, Systems: []results.Compared{
+		{System: "good", Runs: []results.ComparedRun{{Seed: 7, Verdict: "valid", Headline: "Every promise was kept."}}, Measures: rundir.Measure(measured(10, time.Second, time.Second))},
+		{System: hostile, Runs: []results.ComparedRun{{Seed: 7, Verdict: "invalid", Headline: "lost\x1b[2J a write " + hostile, Dir: "runs/x"}}},
 	}}
 	var text, page bytes.Buffer
 	if err := WriteComparisonText(&text, c); err != nil {

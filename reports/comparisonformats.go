@@ -12,23 +12,24 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // comparisonView is what all formats of a comparison show.
 type comparisonView struct {
-	*Comparison
+	*results.Comparison
 	Names    []string
-	Sections [][]ComparisonRow
+	Sections [][]results.ComparisonRow
 }
 
 // Columns returns the number of columns, with that of the rows' names.
 func (v comparisonView) Columns() int { return len(v.Names) + 1 }
 
-func newComparisonView(c *Comparison) comparisonView {
+func newComparisonView(c *results.Comparison) comparisonView {
 	c = mask.Record(c)
 	view := comparisonView{Comparison: c}
-	view.Names = lists.Map(c.Systems, Compared.columnName)
-	for _, row := range c.Rows() {
+	view.Names = lists.Map(c.Systems, results.Compared.ColumnName)
+	for _, row := range ComparisonRows(c) {
 		last := len(view.Sections) - 1
 		if last < 0 || view.Sections[last][0].Section != row.Section {
 			view.Sections = append(view.Sections, nil)
@@ -58,7 +59,7 @@ func (f *footnotes) mark(note string) string {
 const maxTerminalFact = 15
 
 // WriteComparisonText writes the verdict and the table of the comparison for a terminal, with the reasons as footnotes.
-func WriteComparisonText(w io.Writer, c *Comparison) error {
+func WriteComparisonText(w io.Writer, c *results.Comparison) error {
 	view := newComparisonView(c)
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n%s  %s\n", strings.ToUpper(view.Verdict()), printable(oneLine(view.Headline())))
@@ -70,7 +71,7 @@ func WriteComparisonText(w io.Writer, c *Comparison) error {
 		fmt.Fprintln(table, strings.Repeat("\t", len(view.Names)))
 		fmt.Fprintf(table, "%s\t%s\n", section[0].Section, heading)
 		for _, row := range section {
-			row.writeForTerminal(table, &notes)
+			writeRow(row, table, &notes)
 		}
 	}
 	if err := table.Flush(); err != nil {
@@ -93,8 +94,8 @@ func WriteComparisonText(w io.Writer, c *Comparison) error {
 	return nil
 }
 
-// writeForTerminal writes a row with tabs between its cells. The ranges of its figures follow on a second line.
-func (r ComparisonRow) writeForTerminal(table io.Writer, notes *footnotes) {
+// writeRow writes a row with tabs between its cells. The ranges of its figures follow on a second line.
+func writeRow(r results.ComparisonRow, table io.Writer, notes *footnotes) {
 	var texts, ranges []string
 	for _, cell := range r.Cells {
 		text, reason := printable(oneLine(cell.Text)), printable(cell.Reason)
@@ -123,7 +124,7 @@ const maxMarkdownCell = 300
 
 // WriteComparisonSummary writes the table of the comparison in Markdown, with the reasons as footnotes. Its links work
 // in the directory of the comparison.
-func WriteComparisonSummary(w io.Writer, c *Comparison) error {
+func WriteComparisonSummary(w io.Writer, c *results.Comparison) error {
 	view := newComparisonView(c)
 	escape := func(text string) string { return markdown(text, maxMarkdownCell) }
 	var b strings.Builder
@@ -133,7 +134,7 @@ func WriteComparisonSummary(w io.Writer, c *Comparison) error {
 	for _, section := range view.Sections {
 		fmt.Fprintf(&b, "| **%s** |%s\n", escape(section[0].Section), strings.Repeat(" |", len(view.Names)))
 		for _, row := range section {
-			cells := lists.Join(row.Cells, " | ", func(cell ComparisonCell) string {
+			cells := lists.Join(row.Cells, " | ", func(cell results.ComparisonCell) string {
 				text := escape(cell.Text)
 				if cell.Report != "" {
 					text = fmt.Sprintf("[%s](<%s>)", text, reportAddress(cell.Report))
@@ -163,7 +164,7 @@ var comparisonPage = sync.OnceValue(func() *template.Template {
 
 // WriteComparisonHTML writes the comparison as one page that needs no network. It links to the reports of the runs
 // beside the comparison's directory.
-func WriteComparisonHTML(w io.Writer, c *Comparison) error {
+func WriteComparisonHTML(w io.Writer, c *results.Comparison) error {
 	page := struct {
 		comparisonView
 		Style template.CSS

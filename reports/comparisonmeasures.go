@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -114,18 +115,20 @@ func omittedFailures(rate checkers.FaultRate) string {
 	return fmt.Sprintf("without the %d %% of the operations that failed or timed out", percent)
 }
 
-func (c *Comparison) measureRows() []ComparisonRow {
+func (c comparisonView) measureRows() []results.ComparisonRow {
 	section := sectionOfMeasures
 	if len(c.Workloads) > 1 {
 		section += " of the workload " + c.Workloads[0]
 	}
-	rowOf := func(f figure) ComparisonRow { return c.row(section, f.name, f.meaning, f.cell) }
+	rowOf := func(f figure) results.ComparisonRow { return c.row(section, f.name, f.meaning, f.cell) }
 	rows := lists.Map(figuresWithoutFault, rowOf)
 
 	const recoveryMeaning = "The median time from the fault until a write succeeded that was sent after it"
-	afterPartition := func(s Compared) ComparisonCell { return s.recoveryCell(s.Partition, "no partition took effect") }
+	afterPartition := func(s column) results.ComparisonCell {
+		return s.recoveryCell(s.Partition, "no partition took effect")
+	}
 	rows = append(rows,
-		c.row(section, "recovery after leader loss", recoveryMeaning, Compared.leaderLossCell),
+		c.row(section, "recovery after leader loss", recoveryMeaning, column.leaderLossCell),
 		c.row(section, "recovery after a partition", recoveryMeaning, afterPartition))
 
 	for _, fault := range c.Faults() {
@@ -135,7 +138,7 @@ func (c *Comparison) measureRows() []ComparisonRow {
 }
 
 // cell shows the figure of all runs together, and the lowest and the highest figure of a single run.
-func (f figure) cell(s Compared) ComparisonCell {
+func (f figure) cell(s column) results.ComparisonCell {
 	together, isMeasured := f.of(s.Measures)
 	if !isMeasured {
 		return s.unmeasuredCell(f.whyMissing(s.Measures))
@@ -146,7 +149,7 @@ func (f figure) cell(s Compared) ComparisonCell {
 			single = append(single, value)
 		}
 	}
-	cell := ComparisonCell{Text: f.format(together), Report: s.reportOfMeasures()}
+	cell := results.ComparisonCell{Text: f.format(together), Report: s.reportOfMeasures()}
 	if f.caveat != nil {
 		cell.Reason = f.caveat(s.Measures)
 	}
@@ -156,8 +159,8 @@ func (f figure) cell(s Compared) ComparisonCell {
 	return cell
 }
 
-// leaderLossCell is a [Compared.recoveryCell] that explains why a recovery can be faster than an election.
-func (c Compared) leaderLossCell() ComparisonCell {
+// leaderLossCell is a [column.recoveryCell] that explains why a recovery can be faster than an election.
+func (c column) leaderLossCell() results.ComparisonCell {
 	r := c.LeaderLoss
 	cell := c.recoveryCell(r, "no fault is known to have hit the leader")
 	if r.AfterHealing > 0 && r.Median < c.Election && cell.Reason == "" {
@@ -168,14 +171,14 @@ func (c Compared) leaderLossCell() ComparisonCell {
 }
 
 // recoveryCell shows the median of some recoveries, and the shortest and the longest one.
-func (c Compared) recoveryCell(r rundir.Recoveries, whyMissing string) ComparisonCell {
+func (c column) recoveryCell(r rundir.Recoveries, whyMissing string) results.ComparisonCell {
 	if c.Served == 0 {
 		return c.unmeasuredCell(noSuccess)
 	}
 	if len(r.Times) == 0 && r.Never == 0 {
 		return c.unmeasuredCell(whyMissing)
 	}
-	cell := ComparisonCell{Text: "never", Report: c.reportOfMeasures()}
+	cell := results.ComparisonCell{Text: "never", Report: c.reportOfMeasures()}
 	if len(r.Times) > 0 {
 		cell.Text = duration(r.Median)
 	}
@@ -188,21 +191,21 @@ func (c Compared) recoveryCell(r rundir.Recoveries, whyMissing string) Compariso
 	return cell
 }
 
-func (c Compared) unmeasuredCell(reason string) ComparisonCell {
+func (c column) unmeasuredCell(reason string) results.ComparisonCell {
 	if len(c.measuredRuns()) == 0 {
 		reason = "the system has not completed a run of this workload"
 	}
-	return ComparisonCell{Text: textNotMeasured, Reason: reason, Report: c.reportOfMeasures()}
+	return results.ComparisonCell{Text: textNotMeasured, Reason: reason, Report: c.reportOfMeasures()}
 }
 
-func (c Compared) measuredRuns() []ComparedRun {
-	return lists.Filter(c.Runs, func(run ComparedRun) bool { return run.Measures != nil })
+func (c column) measuredRuns() []results.ComparedRun {
+	return lists.Filter(c.Runs, func(run results.ComparedRun) bool { return run.Measures != nil })
 }
 
 // reportOfMeasures returns the report of the first run that was measured, or "" if there is none.
-func (c Compared) reportOfMeasures() string {
+func (c column) reportOfMeasures() string {
 	if runs := c.measuredRuns(); len(runs) > 0 {
-		return runs[0].report()
+		return reportOfRun(runs[0])
 	}
 	return ""
 }

@@ -13,48 +13,49 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // runOfRegister returns a valid run with the figures of [measured].
-func runOfRegister(dir string, perSec float64) ComparedRun {
+func runOfRegister(dir string, perSec float64) results.ComparedRun {
 	measures := rundir.Measure(measured(perSec, time.Second, time.Second))
-	return ComparedRun{Workload: "register", Verdict: "valid", Dir: dir, Measures: &measures}
+	return results.ComparedRun{Workload: "register", Verdict: "valid", Dir: dir, Measures: &measures}
 }
 
 // threeSystems returns a comparison of a correct system, one that violates a rule, and one that has never started.
-func threeSystems() *Comparison {
-	held := Rule{Name: "same", Result: RuleHeld}
-	correct := Compared{
+func threeSystems() *results.Comparison {
+	held := results.Rule{Name: "same", Result: results.RuleHeld}
+	correct := results.Compared{
 		Name: "correct", Version: "v1.2.3\nbuilt yesterday", Election: time.Second,
-		Runs: []ComparedRun{
+		Runs: []results.ComparedRun{
 			runOfRegister("runs/correct/1", 100), runOfRegister("runs/correct/2", 300),
 			{Workload: "bank", Verdict: "valid", Dir: "runs/correct/3"},
 		},
 		Measures: rundir.Measure(measured(100, time.Second, time.Second), measured(300, time.Second, time.Second)),
-		Checklist: &ComparedChecklist{
-			Verdict: "valid", Page: "runs/explore/1/index.html", Rules: Checklist{held, {Name: "broken", Result: RuleHeld}},
+		Checklist: &results.ComparedChecklist{
+			Verdict: "valid", Page: "runs/explore/1/index.html", Rules: results.Checklist{held, {Name: "broken", Result: results.RuleHeld}},
 		},
 	}
-	violated := Rule{Name: "broken", Result: RuleViolated, Why: "Stale read", Report: "runs/rules/1/report.html"}
-	faulty := Compared{
-		Name: "faulty", Runs: []ComparedRun{runOfRegister("runs/faulty/1", 100), runOfRegister("runs/faulty/2", 100)},
+	violated := results.Rule{Name: "broken", Result: results.RuleViolated, Why: "Stale read", Report: "runs/rules/1/report.html"}
+	faulty := results.Compared{
+		Name: "faulty", Runs: []results.ComparedRun{runOfRegister("runs/faulty/1", 100), runOfRegister("runs/faulty/2", 100)},
 		Unsupported: map[string]string{"bank": "it has no transactions"},
-		Checklist: &ComparedChecklist{
-			Verdict: "invalid", Page: "runs/explore/2/index.html", Rules: Checklist{held, violated},
+		Checklist: &results.ComparedChecklist{
+			Verdict: "invalid", Page: "runs/explore/2/index.html", Rules: results.Checklist{held, violated},
 		},
 	}
-	unstarted := Compared{
+	unstarted := results.Compared{
 		Name: "unstarted", Obstacle: "it did not start",
-		Runs: []ComparedRun{{Workload: "register", Verdict: harnessFailed, Headline: "n1\nexited", Dir: "runs/unstarted/1"}},
+		Runs: []results.ComparedRun{{Workload: "register", Verdict: harnessFailed, Headline: "n1\nexited", Dir: "runs/unstarted/1"}},
 	}
-	return &Comparison{Workloads: []string{"register", "bank"}, Systems: []Compared{correct, faulty, unstarted}}
+	return &results.Comparison{Workloads: []string{"register", "bank"}, Systems: []results.Compared{correct, faulty, unstarted}}
 }
 
-func rowNamed(t *testing.T, c *Comparison, name string) ComparisonRow {
+func rowNamed(t *testing.T, c *results.Comparison, name string) results.ComparisonRow {
 	t.Helper()
-	rows := c.Rows()
-	at := slices.IndexFunc(rows, func(row ComparisonRow) bool { return row.Name == name })
+	rows := ComparisonRows(c)
+	at := slices.IndexFunc(rows, func(row results.ComparisonRow) bool { return row.Name == name })
 	if at < 0 {
 		t.Fatalf("the table has no row %q", name)
 	}
@@ -66,22 +67,22 @@ func TestTheCellsOfAComparison(t *testing.T) {
 	for _, test := range []struct {
 		row    string
 		column int
-		want   ComparisonCell
+		want   results.ComparisonCell
 	}{
-		{"version", correct, ComparisonCell{Text: "v1.2.3"}},
-		{"election time", unstarted, ComparisonCell{Text: "not measured", Reason: "it did not start"}},
-		{"workload bank", faulty, ComparisonCell{Text: "not applicable", Reason: "it has no transactions"}},
-		{"workload register", correct, ComparisonCell{
+		{"version", correct, results.ComparisonCell{Text: "v1.2.3"}},
+		{"election time", unstarted, results.ComparisonCell{Text: "not measured", Reason: "it did not start"}},
+		{"workload bank", faulty, results.ComparisonCell{Text: "not applicable", Reason: "it has no transactions"}},
+		{"workload register", correct, results.ComparisonCell{
 			Text: "✓ valid in 2 of 2", Verdict: "valid", Report: "runs/correct/1/report.html",
 		}},
-		{"workload register", unstarted, ComparisonCell{
+		{"workload register", unstarted, results.ComparisonCell{
 			Text: "! harness failed", Reason: "n1 exited", Verdict: "unknown", Report: "runs/unstarted/1/report.html",
 		}},
-		{"rule broken", correct, ComparisonCell{Text: "✓ held", Verdict: "valid", Report: "runs/explore/1/index.html"}},
-		{"rule broken", faulty, ComparisonCell{
+		{"rule broken", correct, results.ComparisonCell{Text: "✓ held", Verdict: "valid", Report: "runs/explore/1/index.html"}},
+		{"rule broken", faulty, results.ComparisonCell{
 			Text: "✗ violated", Reason: "Stale read", Verdict: "invalid", Report: "runs/rules/1/report.html",
 		}},
-		{"throughput without faults", correct, ComparisonCell{
+		{"throughput without faults", correct, results.ComparisonCell{
 			Text: "200/s (100/s to 300/s)", Report: "runs/correct/1/report.html",
 		}},
 	} {
@@ -93,7 +94,7 @@ func TestTheCellsOfAComparison(t *testing.T) {
 }
 
 func TestASystemThatNeverStartedHasNoFigure(t *testing.T) {
-	for _, row := range threeSystems().measureRows() {
+	for _, row := range (comparisonView{Comparison: threeSystems()}).measureRows() {
 		if got := row.Cells[2].Text; got != "not measured" {
 			t.Errorf("the row %q has %q, want \"not measured\"", row.Name, got)
 		}
@@ -103,7 +104,7 @@ func TestASystemThatNeverStartedHasNoFigure(t *testing.T) {
 func TestVerdictsViolationsAndDifferencesComeFirst(t *testing.T) {
 	c := threeSystems()
 	c.Systems = c.Systems[:2]
-	got := lists.Map(c.Rows(), func(row ComparisonRow) string { return row.Name })
+	got := lists.Map(ComparisonRows(c), func(row results.ComparisonRow) string { return row.Name })
 	want := []string{"rules as a whole", "workload register", "workload bank", "rule broken", "version"}
 	if !slices.Equal(got[:len(want)], want) || got[len(got)-1] != "rule same" {
 		t.Errorf("the rows have the order %q, want %q first and the rule without a difference last", got, want)
@@ -111,7 +112,7 @@ func TestVerdictsViolationsAndDifferencesComeFirst(t *testing.T) {
 }
 
 // everyFormat returns the text, the summary and the page of a comparison.
-func everyFormat(t *testing.T, c *Comparison) map[string]string {
+func everyFormat(t *testing.T, c *results.Comparison) map[string]string {
 	t.Helper()
 	var text, summary, page bytes.Buffer
 	err := errors.Join(WriteComparisonText(&text, c), WriteComparisonSummary(&summary, c), WriteComparisonHTML(&page, c))
@@ -123,9 +124,9 @@ func everyFormat(t *testing.T, c *Comparison) map[string]string {
 
 func TestEveryFormatOfAComparisonBeginsWithItsVerdict(t *testing.T) {
 	valid := threeSystems()
-	valid.Systems = []Compared{valid.Systems[0], valid.Systems[0]}
+	valid.Systems = []results.Compared{valid.Systems[0], valid.Systems[0]}
 	for _, test := range []struct {
-		comparison        *Comparison
+		comparison        *results.Comparison
 		verdict, headline string
 	}{
 		{threeSystems(), "INVALID", "faulty is invalid; the harness failed for unstarted; correct is valid."},
@@ -141,13 +142,13 @@ func TestEveryFormatOfAComparisonBeginsWithItsVerdict(t *testing.T) {
 }
 
 // comparisonOf returns a comparison of one system, which has had one run with this evidence.
-func comparisonOf(statistics checkers.Statistics, recoveries ...checkers.Recovery) *Comparison {
+func comparisonOf(statistics checkers.Statistics, recoveries ...checkers.Recovery) *results.Comparison {
 	measures := rundir.Measure([]checkers.Result{
 		{Verdict: checkers.Valid, Evidence: &statistics},
 		{Verdict: checkers.Valid, Evidence: &checkers.AvailabilityEvidence{Share: 1, Recoveries: recoveries}},
 	})
-	system := Compared{Election: 5 * time.Second, Measures: measures, Runs: []ComparedRun{{Measures: &measures}}}
-	return &Comparison{Systems: []Compared{system}}
+	system := results.Compared{Election: 5 * time.Second, Measures: measures, Runs: []results.ComparedRun{{Measures: &measures}}}
+	return &results.Comparison{Systems: []results.Compared{system}}
 }
 
 func TestAPercentileNeedsEnoughOperations(t *testing.T) {
@@ -193,7 +194,7 @@ func TestEveryFormatOfAComparisonHasEveryCell(t *testing.T) {
 	c := threeSystems()
 	formats := everyFormat(t, c)
 	for format, written := range formats {
-		for _, row := range c.Rows() {
+		for _, row := range ComparisonRows(c) {
 			for _, cell := range row.Cells {
 				want := []string{cell.Text, cell.Reason}
 				if format == "text" { // A terminal has a dash for a missing figure, and a range on a line of its own.

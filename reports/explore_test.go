@@ -8,24 +8,25 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
 	const title = "Crash \x1b[2J<b>[link](https://example.com)\n::error::"
-	failed := Exploration{Verdict: "invalid", Status: 1, Name: "explore-mine", Failures: []Failure{
-		{Kind: "crash", Title: title, Command: "checker run --config plan.yaml", Run: &Run{Verdict: "invalid"}},
+	failed := results.Exploration{Verdict: "invalid", Status: 1, Name: "explore-mine", Failures: []results.Failure{
+		{Kind: "crash", Title: title, Command: "checker run --config plan.yaml", Run: &results.Run{Verdict: "invalid"}},
 	}}
 	for _, c := range []struct {
-		Exploration
+		results.Exploration
 		failures, errors int
 	}{
-		{failed, 2, 0}, {Exploration{Verdict: "unknown", Status: 2}, 0, 1}, {Exploration{Verdict: "valid"}, 0, 0},
+		{failed, 2, 0}, {results.Exploration{Verdict: "unknown", Status: 2}, 0, 1}, {results.Exploration{Verdict: "valid"}, 0, 0},
 	} {
 		var text, summary, junit, annotations, page strings.Builder
 		var parsed testsuites
-		if err := errors.Join(c.WriteText(&text, false), c.WriteSummary(&summary), c.WriteJUnit(&junit),
-			c.WriteAnnotations(&annotations), c.WriteHTML(&page), xml.Unmarshal([]byte(junit.String()), &parsed)); err != nil {
+		if err := errors.Join(WriteSearchText(&text, &c.Exploration, false), WriteSearchSummary(&summary, &c.Exploration), WriteSearchJUnit(&junit, &c.Exploration),
+			WriteSearchAnnotations(&annotations, &c.Exploration), WriteSearchHTML(&page, &c.Exploration), xml.Unmarshal([]byte(junit.String()), &parsed)); err != nil {
 			t.Fatal(err)
 		}
 		if suite := parsed.Suites[0]; suite.Failures != c.failures || suite.Errors != c.errors || suite.Tests != len(suite.Cases) {
@@ -47,22 +48,22 @@ func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
 }
 
 func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
-	e := Exploration{
+	e := &results.Exploration{
 		Verdict: "invalid", Dir: "/runs/explore/1", Spent: 100 * time.Second, Tests: 3, Decided: 2,
-		Failures: []Failure{{
+		Failures: []results.Failure{{
 			Hint: "known:\n- kind: stale-read", Title: "Stale read on n2", After: 25 * time.Second, First: "/runs/a #1/2/report.html",
-			Report: "/runs/a #1/3/report.html", Run: new(Run), Headline: "login with password=correcthorse",
+			Report: "/runs/a #1/3/report.html", Run: new(results.Run), Headline: "login with password=correcthorse",
 			LookAt: "Look at <reads>.",
 		}},
-		Undecided: []Undecided{{Reason: "statistics", Tests: 1, Report: "/runs/b/4/report.html"}},
+		Undecided: []results.Undecided{{Reason: "statistics", Tests: 1, Report: "/runs/b/4/report.html"}},
 		LeftOut:   []string{"clusters of 1 node"},
 		Known:     []known.Count{{Count: 7}},
 		Advice:    []string{"`<data>` in the system file"},
-		Coverage: Coverage{
+		Coverage: results.Coverage{
 			Faults: map[string]int{"kill": 4, "pause": 1}, States: 8,
-			Growth:   []StatesAt{{At: 10 * time.Second, States: 6}, {At: 90 * time.Second, States: 8}},
-			Untested: []Untested{{"fault", "clock", "needs root"}, {"fault", "disk", "needs root"}},
-			Listed: []ListedTest{
+			Growth:   []results.StatesAt{{At: 10 * time.Second, States: 6}, {At: 90 * time.Second, States: 8}},
+			Untested: []results.Untested{{Kind: "fault", Name: "clock", Why: "needs root"}, {Kind: "fault", Name: "disk", Why: "needs root"}},
+			Listed: []results.ListedTest{
 				{Seed: 11, Verdict: "valid", Rule: "late-vote", Faults: map[string]int{"partition": 3}},
 				{Seed: 12, Verdict: "unknown", Title: "Too <few>", Report: "/runs/c/5/report.html"},
 			},
@@ -70,7 +71,7 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		Job: rundir.Job{Link: "https://ci.example/7", Files: "https://ci.example/7/runs/explore/1"},
 	}
 	var page, summary, text strings.Builder
-	if err := errors.Join(e.WriteHTML(&page), e.WriteSummary(&summary), e.WriteText(&text, false)); err != nil {
+	if err := errors.Join(WriteSearchHTML(&page, e), WriteSearchSummary(&summary, e), WriteSearchText(&text, e, false)); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
@@ -94,20 +95,11 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 	}
 }
 
-func TestASearchCountsElectionsOnlyIfItCanSeeThem(t *testing.T) {
-	if got := (Coverage{Elections: 3}).events(); !strings.HasPrefix(got, "observed 3 elections, ") {
-		t.Errorf("with elections: %s", got)
-	}
-	if got := (Coverage{}).events(); strings.Contains(got, "election") || !strings.Contains(got, "has named a leader") {
-		t.Errorf("without elections: %s", got)
-	}
-}
-
 func TestASearchPrintsTheLikelyCauseOfAFailure(t *testing.T) {
 	run := crashedRun(t, true)
 	var text strings.Builder
-	e := Exploration{Verdict: "invalid", Failures: []Failure{{Title: "Crash", Run: run}, {Title: "Other", Run: &Run{}}}}
-	if err := e.WriteText(&text, false); err != nil || strings.Count(text.String(), "\n  cause ") != 1 {
+	e := &results.Exploration{Verdict: "invalid", Failures: []results.Failure{{Title: "Crash", Run: &run.Run}, {Title: "Other", Run: &results.Run{}}}}
+	if err := WriteSearchText(&text, e, false); err != nil || strings.Count(text.String(), "\n  cause ") != 1 {
 		t.Errorf("%v: %s", err, text.String())
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"html/template"
 	"io"
-	"maps"
 	"net/url"
 	"path"
 	"path/filepath"
@@ -17,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 var searchPage = sync.OnceValue(func() *template.Template {
@@ -25,8 +24,8 @@ var searchPage = sync.OnceValue(func() *template.Template {
 		"brief":  func(s string) string { return words.ShortAtWord(oneLine(s), 500) },
 		"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
 		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
-		"report": reportAddress, "topics": Checklist.byTopic, "label": Rule.label, "byCount": byCount,
-		"rows": Stages.rows, "remark": Stages.remark, "result": Interruption.result,
+		"report": reportAddress, "topics": results.Checklist.ByTopic, "label": ruleLabel, "byCount": results.ByCount,
+		"rows": results.Stages.Rows, "remark": results.Stages.Remark, "result": results.Interruption.Result,
 		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
 		"odd":    func(i int) bool { return i%2 == 1 },
 	}).Parse(pageFile("search.html.tmpl")))
@@ -44,39 +43,36 @@ func reportAddress(report string) string {
 	return address.EscapedPath()
 }
 
-// Page returns the path of the page that [Exploration.WriteHTML] writes.
-func (e *Exploration) Page() string { return filepath.Join(e.Dir, rundir.SearchPage) }
-
 // searchView is what the template sees.
 type searchView struct {
-	*Exploration
+	*results.Exploration
 	Style   template.CSS
 	Changed *changedView
 	Lost    string
 	Origin  string
 	// Tried and Untried divide the rules, because a short search tries only a few.
-	Tried, Untried Checklist
+	Tried, Untried results.Checklist
 	Facts          []Field
 	Tables         []countTable
 	Curve          *statesCurve
 	Untested       []untestedRow
-	Findings       []knownRow
+	Findings       []results.KnownRow
 	Remarks        []string
 	Details        []Field
 }
 
-// WriteHTML writes the search as one page that needs neither a network nor a script. It uses only what explore.json
-// has, and links to the reports of the runs beside the search's directory.
-func (e *Exploration) WriteHTML(w io.Writer) error {
-	e = mask.Record(e)
+// WriteSearchHTML writes the search as one page that needs neither a network nor a script. It uses only what
+// explore.json has, and links to the reports of the runs beside the search's directory.
+func WriteSearchHTML(w io.Writer, record *results.Exploration) error {
+	e := search{mask.Record(record)}
 	view := searchView{
-		Exploration: e,
+		Exploration: e.Exploration,
 		Style:       template.CSS(pageStyle()), // the style is ours
-		Changed:     e.Coverage.Changed.view(),
+		Changed:     viewChanged(e.Coverage.Changed),
 		Lost:        describeLostChecks(e.LostChecks),
 		Origin:      dateAndCommit(e.Started, cmp.Or(e.Commit, e.Job.Commit)),
-		Tried:       lists.Filter(e.Rules, func(r Rule) bool { return !r.isUntried() }),
-		Untried:     lists.Filter(e.Rules, Rule.isUntried),
+		Tried:       lists.Filter(e.Rules, func(r results.Rule) bool { return !isUntried(r) }),
+		Untried:     lists.Filter(e.Rules, isUntried),
 		Facts:       e.facts(),
 		Tables: []countTable{
 			newCountTable("fault", "took effect", e.Coverage.Faults),
@@ -84,8 +80,8 @@ func (e *Exploration) WriteHTML(w io.Writer) error {
 		},
 		Curve:    e.curve(),
 		Untested: e.untestedRows(),
-		Findings: e.knownRows(),
-		Remarks:  e.remarks(),
+		Findings: e.KnownRows(),
+		Remarks:  e.Remarks(),
 		Details:  e.details(),
 	}
 	var b strings.Builder
@@ -106,7 +102,7 @@ func dateAndCommit(at time.Time, commit string) string {
 }
 
 // facts returns the numbers below the heading.
-func (e *Exploration) facts() []Field {
+func (e search) facts() []Field {
 	c := e.Coverage
 	facts := []Field{
 		{"decided tests", grouped(e.Decided) + " of " + grouped(e.Tests)},
@@ -127,7 +123,7 @@ func (e *Exploration) facts() []Field {
 }
 
 // details returns the facts at the end of the page.
-func (e *Exploration) details() []Field {
+func (e search) details() []Field {
 	details := []Field{
 		{"system", e.System},
 		{"started", e.Started.UTC().Format("2006-01-02 15:04 UTC")},
@@ -135,8 +131,8 @@ func (e *Exploration) details() []Field {
 		{"shard", e.Shard},
 		{"commit", cmp.Or(e.Commit, e.Job.Commit)},
 	}
-	if c := e.Coverage.Changed; c != nil && !c.isNotable() {
-		details = append(details, Field{"changed code", c.summary()})
+	if c := e.Coverage.Changed; c != nil && !isNotable(c) {
+		details = append(details, Field{"changed code", changedSummary(c)})
 	}
 	if e.Calibration != nil {
 		details = append(details, Field{"calibration", e.Calibration.String()})
@@ -162,19 +158,12 @@ type countRow struct {
 
 func newCountTable(name, unit string, counts map[string]int) countTable {
 	table := countTable{Name: name, Unit: unit}
-	names := namesByCount(counts)
+	names := results.NamesByCount(counts)
 	for _, name := range names {
 		percent := 100 * counts[name] / max(1, counts[names[0]])
 		table.Rows = append(table.Rows, countRow{Name: name, Count: counts[name], Percent: max(1, percent)})
 	}
 	return table
-}
-
-// namesByCount returns the names of counts, that of the largest first.
-func namesByCount(counts map[string]int) []string {
-	return slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
-		return cmp.Or(counts[b]-counts[a], strings.Compare(a, b))
-	})
 }
 
 // statesCurve shows the number of distinct states over time. Coordinates are percentages, from the upper left corner.
@@ -192,7 +181,7 @@ type curveMark struct {
 }
 
 // curve returns nil for a search without states.
-func (e *Exploration) curve() *statesCurve {
+func (e search) curve() *statesCurve {
 	c := e.Coverage
 	if c.States == 0 || e.OnlyRules || e.Spent <= 0 {
 		return nil
@@ -221,7 +210,7 @@ type untestedRow struct {
 	Names     []string
 }
 
-func (e *Exploration) untestedRows() []untestedRow {
+func (e search) untestedRows() []untestedRow {
 	var rows []untestedRow
 	for _, u := range e.Coverage.Untested {
 		i := slices.IndexFunc(rows, func(row untestedRow) bool { return row.Kind == u.Kind && row.Why == u.Why })

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -27,7 +28,7 @@ var screenLabels = []string{"tests", "rules", "faults", "code", "known", "unknow
 
 // screen returns the text for a search that has passed. Whatever qualifies the verdict is always shown, and the other
 // items are added as long as they fit.
-func (e *Exploration) screen(colour bool) string {
+func (e search) screen(colour bool) string {
 	fits := func(items []Field, concernLength int) bool {
 		text := e.screenWith(items, concernLength, false)
 		return strings.Count(Wrap(text, screenColumns), "\n") <= maxTerminalLines &&
@@ -47,8 +48,8 @@ func (e *Exploration) screen(colour bool) string {
 }
 
 // essentialItems returns what was tested, and one item for all known findings.
-func (e *Exploration) essentialItems() []Field {
-	tests := e.testCounts() + "; "
+func (e search) essentialItems() []Field {
+	tests := e.TestCounts() + "; "
 	if e.Virtual > 0 {
 		tests += duration(e.Virtual) + " of virtual time; "
 	}
@@ -56,14 +57,15 @@ func (e *Exploration) essentialItems() []Field {
 	if len(e.Rules) > 0 {
 		items = append(items, Field{"rules", e.Rules.String()})
 	}
-	if rows := e.knownRows(); len(rows) > 0 {
-		items = append(items, Field{"known", firstOf(lists.Map(rows, func(row knownRow) string { return row.Text }), 120)})
+	if rows := e.KnownRows(); len(rows) > 0 {
+		texts := lists.Map(rows, func(row results.KnownRow) string { return row.Text })
+		items = append(items, Field{"known", firstOf(texts, 120)})
 	}
 	return items
 }
 
 // optionalItems returns the other items, the most useful first.
-func (e *Exploration) optionalItems() []Field {
+func (e search) optionalItems() []Field {
 	var items []Field
 	add := func(label string, texts ...string) {
 		for _, text := range texts {
@@ -74,13 +76,13 @@ func (e *Exploration) optionalItems() []Field {
 	}
 	advice := e.Advice[:min(len(e.Advice), maxAdviceShown)]
 	first := min(len(advice), 1)
-	add("faults", firstOf(lists.Map(namesByCount(e.Coverage.Faults), func(name string) string {
+	add("faults", firstOf(lists.Map(results.NamesByCount(e.Coverage.Faults), func(name string) string {
 		return fmt.Sprint(name, " ", e.Coverage.Faults[name])
 	}), 55))
 	add("add", advice[:first]...)
 	add("code", e.Coverage.CodeSummary())
-	add("note", lists.Filter(e.remarks(), func(note string) bool { return !slices.Contains(e.Caveats, note) })...)
-	add("unknown", firstOf(lists.Map(e.Undecided, func(u Undecided) string {
+	add("note", lists.Filter(e.Remarks(), func(note string) bool { return !slices.Contains(e.Caveats, note) })...)
+	add("unknown", firstOf(lists.Map(e.Undecided, func(u results.Undecided) string {
 		return fmt.Sprintf("%s (%s)", plural(u.Tests, "test"), u.Reason)
 	}), 55))
 	add("add", advice[first:]...)
@@ -100,7 +102,7 @@ func firstOf(texts []string, length int) string {
 	return joined
 }
 
-func (e *Exploration) screenWith(items []Field, concernLength int, colour bool) string {
+func (e search) screenWith(items []Field, concernLength int, colour bool) string {
 	t := &terminal{colour: colour}
 	for _, label := range screenLabels {
 		for _, item := range items {

@@ -7,16 +7,17 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestAPassingSearchFitsOnAScreenAndKeepsWhatQualifiesItsVerdict(t *testing.T) {
-	e := &Exploration{Verdict: "valid", Headline: "No violation", Rules: Checklist{{Result: RuleNotReached, NotTried: true}}}
+	e := &results.Exploration{Verdict: "valid", Headline: "No violation", Rules: results.Checklist{{Result: results.RuleNotReached, NotTried: true}}}
 	for i := range 12 {
 		e.Advice = append(e.Advice, fmt.Sprint("advice ", i))
 		e.Known = append(e.Known, known.Count{Name: fmt.Sprint("bug ", i), Count: 1, Report: "a.html"})
 	}
-	if text := e.screen(false); strings.Count(text, "advice") != 3 || strings.Count(text, "known") != 1 {
+	if text := (search{e}).screen(false); strings.Count(text, "advice") != 3 || strings.Count(text, "known") != 1 {
 		t.Errorf("with room for more:\n%s", text)
 	}
 	filler := strings.Repeat(" and so on", 60)
@@ -28,7 +29,7 @@ func TestAPassingSearchFitsOnAScreenAndKeepsWhatQualifiesItsVerdict(t *testing.T
 	e.Caveats = append(e.Caveats, e.Caveats[12]+" for another reason")
 	e.FirstWarnings = []rundir.Warning{{Text: "a node was slow" + filler}, {Text: "the states differ" + filler}}
 	var text, junit strings.Builder
-	if err := errors.Join(e.WriteText(&text, false), e.WriteJUnit(&junit)); err != nil {
+	if err := errors.Join(WriteSearchText(&text, e, false), WriteSearchJUnit(&junit, e)); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"1 not tried", "bug 0", "the states differ", "could not be compared", "11 more like this"} {

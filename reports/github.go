@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // WriteAnnotations writes one workflow command of GitHub Actions for each result that is not valid and for each failure
@@ -57,11 +58,11 @@ func (a *annotations) add(level, title string, lines ...string) {
 
 // WriteNightAnnotations writes an error for each kind of failure of a nightly run, the most important first. GitHub
 // shows ten for each step.
-func WriteNightAnnotations(w io.Writer, n *Night) error {
-	n = mask.Record(n)
+func WriteNightAnnotations(w io.Writer, record *results.Night) error {
+	n := night{mask.Record(record)}
 	var b annotations
-	for _, g := range n.failures() {
-		lines := append([]string{g.Label() + ": " + g.What()}, lists.Map(g.fields(n.Runs), fieldLine)...)
+	for _, g := range n.groups(n.OpenBugs()) {
+		lines := append([]string{g.Label() + ": " + g.What()}, lists.Map(g.Fields, fieldLine)...)
 		b.add("error", g.First.Title(), lines...)
 	}
 	_, err := io.WriteString(w, b.String())

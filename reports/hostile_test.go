@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 const hostile = "</script></title><script>alert(1)</script><img src=x onerror=alert(2)>\"'&\x00\x1b[31m]]>`|\u202e\r\n## x\xff"
@@ -68,6 +69,11 @@ func hostileRun(text string) *Run {
 
 func plainText(w io.Writer, r *Run) error    { return WriteText(w, r, false) }
 func colouredText(w io.Writer, r *Run) error { return WriteText(w, r, true) }
+
+// of binds a writer to its result.
+func of[R any](write func(io.Writer, R) error, result R) func(io.Writer) error {
+	return func(w io.Writer) error { return write(w, result) }
+}
 
 // tags counts the elements of a page by name.
 func tags(page string) map[string]int {
@@ -214,15 +220,15 @@ func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 
 func TestHostileTextStaysTextInTheMarkdownOfSearchesNightsAndMutants(t *testing.T) {
 	for _, text := range []string{hostile, restlessText} {
-		search := &Exploration{Verdict: "invalid", Name: text, Headline: text, Dir: text, Notes: []string{text}}
-		search.Failures = []Failure{{Kind: text, Title: text, Headline: text, Command: text, Run: hostileRun(text)}}
-		failed := ran(text, text, text, Invalid, text, text)
+		search := &results.Exploration{Verdict: "invalid", Name: text, Headline: text, Dir: text, Notes: []string{text}}
+		search.Failures = []results.Failure{{Kind: text, Title: text, Headline: text, Command: text, Run: &hostileRun(text).Run}}
+		failed := ran(text, text, text, results.Invalid, text, text)
 		failed.Search = text
-		night := &Night{Tests: []NightTest{failed}, Notes: []string{text}, Command: text, Compared: text}
+		night := &results.Night{Tests: []results.NightTest{failed}, Notes: []string{text}, Command: text, Compared: text}
 		found := Detection{Checker: text, Seeds: 1}
 		power := &Power{Seeds: 1, Mutants: []Mutant{{Name: text, Layer: text, About: text, Virtual: found, Real: found}}}
 		for _, write := range []func(io.Writer) error{
-			search.WriteSummary,
+			of(WriteSearchSummary, search),
 			func(w io.Writer) error { return WriteNightSummary(w, night) },
 			func(w io.Writer) error { return WritePowerMarkdown(w, power) },
 		} {

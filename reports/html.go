@@ -275,17 +275,3 @@ func (d *pageData) Source() string {
 
 // LongHeadline reports whether the headline needs smaller letters.
 func (d *pageData) LongHeadline() bool { return utf8.RuneCountInString(d.Sentence) > 120 }
-
-// sign returns the symbol of a verdict, so that the verdict does not rest on colour alone.
-func sign(verdict any) string {
-	switch fmt.Sprint(verdict) {
-	case string(checkers.Valid):
-		return "✓"
-	case string(checkers.Invalid):
-		return "✗"
-	case harnessFailed:
-		return "!"
-	default:
-		return "?"
-	}
-}

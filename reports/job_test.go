@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -70,7 +71,7 @@ func TestThePageHasTheFilesThatRepeatTheRun(t *testing.T) {
 
 func TestANightNamesTheReportOfEachFailure(t *testing.T) {
 	const report = "runs/etcd-set-kill/20261217T010203Z/report.html"
-	n := &Night{Runs: "runs", Tests: []NightTest{ran("etcd", "set", "kill", Invalid, "lost")}}
+	n := &results.Night{Runs: "runs", Tests: []results.NightTest{ran("etcd", "set", "kill", results.Invalid, "lost")}}
 	for job, want := range map[rundir.Job][]string{
 		{}: {report}, {Link: "https://ci/7"}: {report, "in the artifacts of", "https://ci/7"},
 		{Link: "https://ci/7", Files: "https://ci/7/a%2Fb/runs/nightly/1"}: {"https://ci/7/a%2Fb/" + report},
@@ -88,6 +89,6 @@ func TestANightNamesTheReportOfEachFailure(t *testing.T) {
 func TestThePageSaysSinceWhenATestFails(t *testing.T) {
 	r := invalidRun(20)
 	lacks(t, written(t, WriteHTML, r), "invalid since", "last valid run")
-	r.Past = Past{Invalid: 3, Since: fixtureStart, LastValid: &EarlierRun{Report: "../1/report.html", Job: rundir.Job{Commit: "f00d"}}}
+	r.Past = results.Past{Invalid: 3, Since: fixtureStart, LastValid: &results.EarlierRun{Report: "../1/report.html", Job: rundir.Job{Commit: "f00d"}}}
 	wants(t, written(t, WriteHTML, r), "invalid since 17 Dec 2026 18:34 UTC, 3 runs in a row", `href="../1/report.html"`, "commit f00d")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestAnErrorThatANodeRepeatsDuringAnOutageIsQuoted(t *testing.T) {
@@ -119,10 +120,10 @@ func TestANodeThatCrashesAtItsStartIsQuotedWithWhatItHadRestored(t *testing.T) {
 
 func TestTheFailureOfASearchHasTheOtherFindingsOfItsRun(t *testing.T) {
 	text := new(terminal)
-	text.failure(1, Failure{Run: crashedRun(t, false)})
+	text.failure(1, results.Failure{Run: &crashedRun(t, false).Run})
 	wants(t, text.String(), "earlier  exits: n2 exited unexpectedly")
 	text = new(terminal)
-	text.failure(1, Failure{Run: invalidRun(100)})
+	text.failure(1, results.Failure{Run: &invalidRun(100).Run})
 	lacks(t, text.String(), "  also ", "  earlier ")
 }
 
@@ -137,7 +138,7 @@ func TestNothingIsEarlierThanAViolationWhoseTimeIsUnknown(t *testing.T) {
 	exits := r.Results[len(r.Results)-1]
 	r.Results = []checkers.Result{leaders, exits}
 	text := new(terminal)
-	text.failure(1, Failure{Run: r})
+	text.failure(1, results.Failure{Run: &r.Run})
 	lacks(t, text.String(), "  earlier ")
 	wants(t, text.String(), "also     exits")
 }

@@ -15,7 +15,7 @@ func describeLostChecks(lost []string) string {
 }
 
 // lostChecks writes the lost checks below the verdict of a search.
-func (t *terminal) lostChecks(e *Exploration) {
+func (t *terminal) lostChecks(e search) {
 	if text := describeLostChecks(e.LostChecks); text != "" {
 		t.item("lost", oneLine(text))
 	}

@@ -5,14 +5,16 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestTheScreenOfASearchHasTheWholeReasonForEachLostHook(t *testing.T) {
-	e := &Exploration{Verdict: "valid", LostChecks: []string{"first", "second"}}
+	e := &results.Exploration{Verdict: "valid", LostChecks: []string{"first", "second"}}
 	for i := range 20 {
 		e.Caveats = append(e.Caveats, fmt.Sprintf("%sthe field number%d is missing", strings.Repeat("a long note, ", 20), i))
 	}
-	screen := e.screen(false)
+	screen := (search{e}).screen(false)
 	for _, caveat := range e.Caveats {
 		if !strings.Contains(screen, caveat) {
 			t.Fatalf("the screen lacks %q:\n%s", caveat, screen)
@@ -22,11 +24,11 @@ func TestTheScreenOfASearchHasTheWholeReasonForEachLostHook(t *testing.T) {
 
 func TestLostChecksStandBesideTheVerdictOfASearch(t *testing.T) {
 	for _, lost := range [][]string{nil, {"snapshots", "membership"}} {
-		e := &Exploration{Verdict: "valid", LostChecks: lost}
+		e := &results.Exploration{Verdict: "valid", LostChecks: lost}
 		for name, write := range map[string]func(io.Writer) error{
-			"brief":   func(w io.Writer) error { return e.WriteBrief(w, false) },
-			"full":    func(w io.Writer) error { return e.writeFullText(w, false) },
-			"summary": e.WriteSummary,
+			"brief":   func(w io.Writer) error { return WriteSearchBrief(w, e, false) },
+			"full":    func(w io.Writer) error { return (search{e}).writeFullText(w, false) },
+			"summary": of(WriteSearchSummary, e),
 		} {
 			var text strings.Builder
 			err := write(&text)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestNoReportShowsAnObviousSecret(t *testing.T) {
@@ -65,11 +66,10 @@ func TestNoReportShowsAnObviousSecret(t *testing.T) {
 }
 
 func TestNoReportOfANightShowsAnObviousSecret(t *testing.T) {
-	night := &Night{Status: 3, Tests: []NightTest{{Name: "mine", Outcome: Failed, Why: "install: login --password swordfish"}}}
-	for name, write := range map[string]func(io.Writer, *Night) error{
+	night := &results.Night{Status: 3, Tests: []results.NightTest{{Name: "mine", Outcome: results.Failed, Why: "install: login --password swordfish"}}}
+	for name, write := range map[string]func(io.Writer, *results.Night) error{
 		"html": WriteNightHTML, "summary": WriteNightSummary, "junit": WriteNightJUnit, "message": WriteNightMessage,
-		"line": func(w io.Writer, n *Night) error { return WriteNightLine(w, n, &n.Tests[0]) },
-		"text": func(w io.Writer, n *Night) error { return WriteNightText(w, n, "", false) },
+		"text": func(w io.Writer, n *results.Night) error { return WriteNightText(w, n, "", false) },
 	} {
 		var text strings.Builder
 		if err := write(&text, night); err != nil || strings.Contains(text.String(), "swordfish") {

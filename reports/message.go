@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // maxMessageLine is the number of characters of the longest line in a chat.
@@ -31,18 +32,18 @@ func WriteMessage(w io.Writer, r *Run) error {
 }
 
 // WriteNightMessage writes the result of a nightly run as a few lines for a chat.
-func WriteNightMessage(w io.Writer, n *Night) error {
+func WriteNightMessage(w io.Writer, record *results.Night) error {
 	const most = 5
-	n = mask.Record(n)
+	n := night{mask.Record(record)}
 	lines := []string{sign(n.Verdict()) + " " + n.Headline()}
 	failures := n.listed()
 	for _, g := range failures[:min(most, len(failures))] {
 		lines = append(lines, "• "+g.First.Title()+", "+g.Label()+": "+chatText(g.What()))
-		if g.Failure != nil && g.isNew() {
+		if g.Failure != nil && g.IsNew() {
 			for _, field := range g.causeAndCommit() {
 				lines = append(lines, chatText(fieldLine(field)))
 			}
-			lines = append(lines, "Reproduce: "+g.First.command(n.Runs))
+			lines = append(lines, "Reproduce: "+rerunOf(g.First, n.Runs))
 		}
 	}
 	if more := len(failures) - most; more > 0 {

@@ -10,81 +10,82 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/reports/trends"
+	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/results/trends"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // ran is a test of a night with a run of that verdict.
-func ran(system, workload, faults string, outcome Outcome, headline string, by ...string) NightTest {
+func ran(system, workload, faults string, outcome results.Outcome, headline string, by ...string) results.NightTest {
 	name := system + "-" + workload + "-" + faults
 	verdict := string(outcome)
-	if outcome == Foreseen {
-		verdict = string(Invalid)
+	if outcome == results.Foreseen {
+		verdict = string(results.Invalid)
 	}
-	return NightTest{
+	return results.NightTest{
 		Name: name, System: system, Workload: workload, Faults: faults, Cluster: "local", Outcome: outcome, Took: 43 * time.Second,
-		Run: &NightRun{Path: name + "/20261217T010203Z",
+		Run: &results.NightRun{Path: name + "/20261217T010203Z",
 			ID: "x", Name: name, Verdict: verdict, Headline: headline, By: by, Seed: 77,
 			PerSec: 987, LeaderLoss: rundir.Recoveries{Median: 612 * time.Millisecond}},
 	}
 }
 
 // aNight has one of everything that a reader may meet.
-func aNight() *Night {
-	n := &Night{
+func aNight() *results.Night {
+	n := &results.Night{
 		Started: time.Date(2026, 12, 17, 1, 0, 0, 0, time.UTC), Ended: time.Date(2026, 12, 17, 9, 0, 0, 0, time.UTC), Spent: 8 * time.Hour,
 		Runs: "runs", Matrix: "ci/nightly.yaml", Command: "checker nightly --seed=20261217", Seed: 20261217, Parallel: 4,
 		Machine: "AMD EPYC 9B14, 8 processors, 31 GiB", Capsize: "78f329a0c1d2", Status: 1,
 		Compared: "Throughput and recovery of 41 pairs of system and workload were compared with 12 nights that ran as this one did.",
 		Removed:  []string{"trimmed raftnode-queue-none/20261201T010203Z: its reports stay (18.3 MiB less)"},
-		Worse:    []Worse{{"operations a second", trends.Change{System: "etcd", Series: "register", Ratio: 0.52, Confidence: 0.9991, Nights: 12, Runs: 9}}},
+		Worse:    []results.Worse{{What: "operations a second", Change: trends.Change{System: "etcd", Series: "register", Ratio: 0.52, Confidence: 0.9991, Nights: 12, Runs: 9}}},
 	}
-	valid := []Outcome{Valid, Valid, Valid, Valid}
+	valid := []results.Outcome{results.Valid, results.Valid, results.Valid, results.Valid}
 	for _, system := range []string{"raftnode", "etcd", "etcd-v3.5.2", "nats"} {
 		for _, workload := range []string{"register", "queue", "list-transactions", "watch"} {
 			for _, faults := range []string{"none", "partition", "kill", "clock"} {
-				t := ran(system, workload, faults, Valid, "Every promise was kept: 8453 operations on 73 keys are linearizable.")
+				t := ran(system, workload, faults, results.Valid, "Every promise was kept: 8453 operations on 73 keys are linearizable.")
 				t.Before = valid
 				n.Tests = append(n.Tests, t)
 			}
 		}
 	}
 	lost := "key k17: read at 12.41 s by process 8 on n3 returned 45, but 52 had been written and acknowledged before it began"
-	fresh := ran("raftnode", "register", "pause", Invalid, lost, "linearizability")
+	fresh := ran("raftnode", "register", "pause", results.Invalid, lost, "linearizability")
 	fresh.Before = valid
 	for _, verdict := range []string{"invalid", "valid", "invalid", "invalid", harnessFailed} {
-		fresh.Again = append(fresh.Again, NightRun{Path: "raftnode-register-pause-again/1", Verdict: verdict})
+		fresh.Again = append(fresh.Again, results.NightRun{Path: "raftnode-register-pause-again/1", Verdict: verdict})
 	}
-	alike := ran("raftnode", "contention", "pause", Invalid, lost, "linearizability")
-	alike.Before = []Outcome{Valid, Invalid}
-	old := ran("etcd-v3.5.2", "register", "pause", Invalid, "n2 and n4 hold different states after the same 4,112 entries", "state-agreement")
-	old.Before = []Outcome{Invalid, Invalid}
-	known := ran("nats", "register", "disk", Invalid, "lost writes", "linearizability")
-	known.Quarantine = &Quarantine{Until: "2027-01-31", Issue: "https://example.org/issues/7"}
-	healed := ran("nats", "queue", "disk", Valid, "Every promise was kept.")
-	healed.Quarantine = &Quarantine{Until: "2027-01-31", Issue: "https://example.org/issues/8"}
-	healed.Before = []Outcome{Invalid, Invalid}
-	expired := ran("etcd", "lock", "clock", Invalid, "two clients held lock l3 at 4.1 s", "locks")
-	expired.Quarantine = &Quarantine{Until: "2026-12-16", Issue: "https://example.org/issues/9", Expired: true}
-	expired.Before = []Outcome{Invalid}
-	undecided := ran("etcd", "queue", "pause", Unknown, "2 of 3 planned faults did not land", "faults")
+	alike := ran("raftnode", "contention", "pause", results.Invalid, lost, "linearizability")
+	alike.Before = []results.Outcome{results.Valid, results.Invalid}
+	old := ran("etcd-v3.5.2", "register", "pause", results.Invalid, "n2 and n4 hold different states after the same 4,112 entries", "state-agreement")
+	old.Before = []results.Outcome{results.Invalid, results.Invalid}
+	known := ran("nats", "register", "disk", results.Invalid, "lost writes", "linearizability")
+	known.Quarantine = &results.Quarantine{Until: "2027-01-31", Issue: "https://example.org/issues/7"}
+	healed := ran("nats", "queue", "disk", results.Valid, "Every promise was kept.")
+	healed.Quarantine = &results.Quarantine{Until: "2027-01-31", Issue: "https://example.org/issues/8"}
+	healed.Before = []results.Outcome{results.Invalid, results.Invalid}
+	expired := ran("etcd", "lock", "clock", results.Invalid, "two clients held lock l3 at 4.1 s", "locks")
+	expired.Quarantine = &results.Quarantine{Until: "2026-12-16", Issue: "https://example.org/issues/9", Expired: true}
+	expired.Before = []results.Outcome{results.Invalid}
+	undecided := ran("etcd", "queue", "pause", results.Unknown, "2 of 3 planned faults did not land", "faults")
 	undecided.Before = valid
-	broken := NightTest{Name: "nats-bank-kill", System: "nats", Workload: "bank", Faults: "kill", Outcome: Failed, Took: time.Minute}
+	broken := results.NightTest{Name: "nats-bank-kill", System: "nats", Workload: "bank", Faults: "kill", Outcome: results.Failed, Took: time.Minute}
 	for range 2 {
-		broken.Failed = append(broken.Failed, NightRun{Verdict: harnessFailed, Headline: "start n3: port 12044 is taken"})
+		broken.Failed = append(broken.Failed, results.NightRun{Verdict: harnessFailed, Headline: "start n3: port 12044 is taken"})
 	}
-	retried := ran("nats", "set", "kill", Valid, "Every promise was kept.")
+	retried := ran("nats", "set", "kill", results.Valid, "Every promise was kept.")
 	retried.Failed = broken.Failed[:1]
-	foreseen := ran("redis-sentinel", "register", "partition", Foreseen, "key k1: lost", "linearizability")
-	foreseen.Before = []Outcome{Foreseen, Missed, Foreseen}
+	foreseen := ran("redis-sentinel", "register", "partition", results.Foreseen, "key k1: lost", "linearizability")
+	foreseen.Before = []results.Outcome{results.Foreseen, results.Missed, results.Foreseen}
 	n.Tests = append(n.Tests, alike, fresh, old, known, healed, expired, undecided, broken, retried, foreseen)
 	for _, faults := range []string{"none", "partition", "kill", "clock"} {
-		n.Tests = append(n.Tests, NightTest{Name: "rqlite-register-" + faults, System: "rqlite", Workload: "register", Faults: faults})
+		n.Tests = append(n.Tests, results.NightTest{Name: "rqlite-register-" + faults, System: "rqlite", Workload: "register", Faults: faults})
 	}
 	return n
 }
 
-func drawn(t *testing.T, n *Night) (page, summary, junit, text string) {
+func drawn(t *testing.T, n *results.Night) (page, summary, junit, text string) {
 	t.Helper()
 	var b [4]bytes.Buffer
 	for i, err := range []error{WriteNightHTML(&b[0], n), WriteNightSummary(&b[1], n), WriteNightJUnit(&b[2], n), WriteNightText(&b[3], n, "index.html", false)} {
@@ -143,19 +144,19 @@ func TestTheNightsJUnitCountsWhatCounts(t *testing.T) {
 }
 
 func TestAGreenNightAndOneWithoutTestsSayDifferentThings(t *testing.T) {
-	n := &Night{Ended: time.Now(), Tests: []NightTest{ran("etcd", "set", "none", Valid, "fine")}}
+	n := &results.Night{Ended: time.Now(), Tests: []results.NightTest{ran("etcd", "set", "none", results.Valid, "fine")}}
 	if got := n.Headline(); got != "1 test passed." {
 		t.Error(got)
 	}
-	undecided := ran("etcd", "set", "kill", Unknown, "too few operations")
-	for want, tests := range map[string][]NightTest{
+	undecided := ran("etcd", "set", "kill", results.Unknown, "too few operations")
+	for want, tests := range map[string][]results.NightTest{
 		"1 test passed; 1 undecided.": {n.Tests[0], undecided}, "No test passed; 2 undecided.": {undecided, undecided},
 	} {
-		if got := (&Night{Tests: tests}).Headline(); got != want {
+		if got := (&results.Night{Tests: tests}).Headline(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	n.Tests[0] = NightTest{Name: "etcd-set-none"}
+	n.Tests[0] = results.NightTest{Name: "etcd-set-none"}
 	if got := n.Headline(); got != "No test ran." {
 		t.Error(got)
 	}
@@ -164,10 +165,10 @@ func TestAGreenNightAndOneWithoutTestsSayDifferentThings(t *testing.T) {
 func TestNothingThatANightNamesBecomesMarkup(t *testing.T) {
 	hostile := "<script>alert(1)</script>\x1b[2J](javascript:x) | `x`"
 	n := aNight()
-	bad := ran(hostile, "register", "none", Invalid, hostile, hostile)
-	bad.Quarantine = &Quarantine{Until: hostile, Issue: "javascript:alert(1)", Expired: true}
-	bad.Again = []NightRun{{Path: "javascript:alert(1)", Verdict: string(checkers.Invalid)}}
-	bad.Failed = []NightRun{{Path: `x" onclick="y`, Headline: hostile}}
+	bad := ran(hostile, "register", "none", results.Invalid, hostile, hostile)
+	bad.Quarantine = &results.Quarantine{Until: hostile, Issue: "javascript:alert(1)", Expired: true}
+	bad.Again = []results.NightRun{{Path: "javascript:alert(1)", Verdict: string(checkers.Invalid)}}
+	bad.Failed = []results.NightRun{{Path: `x" onclick="y`, Headline: hostile}}
 	n.Tests = append(n.Tests, bad)
 	n.Notes, n.Machine, n.Command, n.Removed = []string{hostile}, hostile, hostile, []string{hostile}
 	page, summary, junit, text := drawn(t, n)

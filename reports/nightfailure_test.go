@@ -3,61 +3,24 @@ package reports
 import (
 	"slices"
 	"testing"
-	"time"
-)
 
-func TestAnExitTellsOnlyCrashesApart(t *testing.T) {
-	for kind, want := range map[string]bool{"stale-read": true, "crash": false} {
-		first := Failure{Kind: kind, Cause: "panic log has gap"}.Symptom()
-		second := Failure{Kind: kind, Cause: "panic snapshot is missing"}.Symptom()
-		if got := first.resembles(second); got != want {
-			t.Errorf("%s with another exit: resembles is %t, want %t", kind, got, want)
-		}
-	}
-}
+	"github.com/capsize-raft/capsize/internal/results"
+)
 
 func TestAnOldFailureSaysIfItHasAnotherSymptomTonight(t *testing.T) {
 	for title, kind := range map[string]string{"Lost write on n2": "lost-write", "Stale read on n1": "stale-read"} {
 		want := kind != "lost-write"
-		run := new(NightRun)
+		run := new(results.NightRun)
 		run.Title = title
 		old := group{
-			First: &NightTest{Run: run},
-			Failure: &NightFailure{
-				State: FailureRemains, Title: "Lost write on n3", Run: run,
-				Symptoms: []Symptom{{Kind: "lost-write"}}, Tonight: Symptom{Kind: kind},
+			First: &results.NightTest{Run: run},
+			Failure: &results.NightFailure{
+				State: results.FailureRemains, Title: "Lost write on n3", Run: run,
+				Symptoms: []results.Symptom{{Kind: "lost-write"}}, Tonight: results.Symptom{Kind: kind},
 			},
 		}
 		if fields := old.fields("runs"); slices.Contains(fields, Field{"tonight", title}) != want {
 			t.Errorf("with the run %q: %v", title, fields)
-		}
-	}
-}
-
-func TestTheLineAlsoHasOnlyOtherKindsOfFailure(t *testing.T) {
-	f := &NightFailure{Title: "Lost write of k1", Symptoms: []Symptom{{Kind: "lost-write"}}}
-	f.Join(&NightFailure{Title: "Lost write of k2", Symptoms: []Symptom{{Kind: "lost-write", Mechanism: "unsynced"}}})
-	f.Join(&NightFailure{Title: "Stale read", Symptoms: []Symptom{{Kind: "stale-read"}}})
-	if want := []string{"Stale read"}; !slices.Equal(f.Also, want) {
-		t.Errorf("got %q, want %q", f.Also, want)
-	}
-}
-
-func TestANewFailureIsNotJoinedToOneThatMayBeFixed(t *testing.T) {
-	for state, want := range map[FailureState]string{
-		FailureGone:      "1 failure: 1 new; 1 gone.",
-		FailureUndecided: "2 failures: 1 new, 1 not shown to be gone.",
-		FailureRemains:   "1 failure: 1 still there.",
-	} {
-		lost := []Symptom{{Kind: "lost-write"}}
-		old := &NightFailure{State: state, Symptoms: lost, Culprit: "fixed", Since: time.Unix(1, 0)}
-		fresh := &NightFailure{State: FailureNew, Symptoms: lost, Since: time.Unix(2, 0)}
-		night := Night{Tests: []NightTest{
-			{Name: "real", Faults: "explore", Failures: []*NightFailure{old}},
-			{Name: "virtual", Faults: "explore", Failures: []*NightFailure{fresh}},
-		}}
-		if got := night.Headline(); got != want {
-			t.Errorf("beside a failure that is %s: got %q, want %q", state, got, want)
 		}
 	}
 }

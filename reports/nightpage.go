@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -20,48 +20,43 @@ var nightPage = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("night").Funcs(template.FuncMap{
 		"brief": func(s string) string { return short(oneLine(s), 400) }, "duration": duration, "sign": sign, "tone": tone,
 		"upper": strings.ToUpper,
-		"mark":  Outcome.mark, "rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) }, "plural": plural,
-		"report": func(r *NightRun) string {
+		"mark":  results.Outcome.Mark, "rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) },
+		"plural": plural,
+		"report": func(r *results.NightRun) string {
 			if r == nil || r.Path == "" {
 				return ""
 			}
 			return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
 		},
 		"search":   func(dir string) string { return "../../" + dir + "/" + rundir.SearchPage },
-		"coverage": (*NightTest).coverage, "fields": SearchSummary.fields,
-		"short": func(system string, t *NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
+		"coverage": coverageOf, "fields": searchFields,
+		"short": func(system string, t *results.NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
 	}).Parse(pageFile("night.html.tmpl")))
 })
 
 // tone returns the class of an outcome in the page's style.
 func tone(o any) string {
-	switch o := Outcome(fmt.Sprint(o)); o {
-	case Valid, Foreseen:
-		return string(Valid)
-	case Invalid, Missed:
-		return string(Invalid)
+	switch o := results.Outcome(fmt.Sprint(o)); o {
+	case results.Valid, results.Foreseen:
+		return string(results.Valid)
+	case results.Invalid, results.Missed:
+		return string(results.Invalid)
 	default:
-		return string(Unknown)
+		return string(results.Unknown)
 	}
-}
-
-// nightGroup is a group as the page shows it.
-type nightGroup struct {
-	group
-	Fields []Field
 }
 
 // system is the tests of one system, by name.
 type system struct {
 	Name  string
-	Tests []*NightTest
-	Left  []*NightTest // those that did not run
+	Tests []*results.NightTest
+	Left  []*results.NightTest // those that did not run
 }
 
 // Ran returns the tests with an outcome, the worst first.
-func (s system) Ran() []*NightTest {
-	ran := slices.DeleteFunc(slices.Clone(s.Tests), func(t *NightTest) bool { return t.Outcome == NotRun })
-	slices.SortStableFunc(ran, func(a, b *NightTest) int { return cmp.Compare(badness(a.Word()), badness(b.Word())) })
+func (s system) Ran() []*results.NightTest {
+	ran := slices.DeleteFunc(slices.Clone(s.Tests), func(t *results.NightTest) bool { return t.Outcome == results.NotRun })
+	slices.SortStableFunc(ran, func(a, b *results.NightTest) int { return badness(a.Word()) - badness(b.Word()) })
 	return ran
 }
 
@@ -81,7 +76,7 @@ func (s system) Counts() string {
 }
 
 func badness(word string) int {
-	order := []string{string(Invalid), string(Missed), string(Failed), string(Unknown)}
+	order := []string{string(results.Invalid), string(results.Missed), string(results.Failed), string(results.Unknown)}
 	if at := slices.Index(order, word); at >= 0 {
 		return at
 	}
@@ -90,20 +85,20 @@ func badness(word string) int {
 
 // Open reports whether the page shows the tests unfolded: if any is not valid.
 func (s system) Open() bool {
-	return slices.ContainsFunc(s.Tests, func(t *NightTest) bool {
-		return tone(t.Outcome) != string(Valid) && t.Outcome != NotRun
+	return slices.ContainsFunc(s.Tests, func(t *results.NightTest) bool {
+		return tone(t.Outcome) != string(results.Valid) && t.Outcome != results.NotRun
 	})
 }
 
-func (n *Night) systems() []system {
+func (n night) systems() []system {
 	var list []system
-	for _, t := range n.which(func(*NightTest) bool { return true }) {
+	for _, t := range n.Which(func(*results.NightTest) bool { return true }) {
 		i := slices.IndexFunc(list, func(s system) bool { return s.Name == t.System })
 		if i < 0 {
 			i, list = len(list), append(list, system{Name: t.System})
 		}
 		list[i].Tests = append(list[i].Tests, t)
-		if t.Outcome == NotRun {
+		if t.Outcome == results.NotRun {
 			list[i].Left = append(list[i].Left, t)
 		}
 	}
@@ -113,31 +108,31 @@ func (n *Night) systems() []system {
 
 // WriteNightHTML writes a nightly run as one page that needs no network. The page is in a directory of its own below
 // nightly/ in the store, and links to the reports of the runs there.
-func WriteNightHTML(w io.Writer, n *Night) error {
-	n = mask.Record(n)
+func WriteNightHTML(w io.Writer, record *results.Night) error {
+	n := night{mask.Record(record)}
 	data := struct {
-		*Night
+		*results.Night
 		Style    template.CSS
 		Title    string
 		Facts    []Field
-		First    []nightGroup
-		Rest     []nightGroup
-		Closed   []nightGroup
-		Searches []*NightTest
+		First    []group
+		Rest     []group
+		Closed   []group
+		Searches []*results.NightTest
 		Active   []string
 		Lost     string
 		Origin   string
 		Notices  []notice
 		Left     string
 		Systems  []system
-		Harness  []*NightTest
+		Harness  []*results.NightTest
 		Finished bool
 	}{
 		// the style is ours
-		Night: n, Style: template.CSS(pageStyle()), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
-		Systems: n.systems(), Finished: !n.Ended.IsZero(), Searches: n.tested(), Origin: n.origin(),
-		Active: n.activities(), Lost: describeLostChecks(n.lostChecks()),
-		Harness: n.which(func(t *NightTest) bool { return len(t.Failed) > 0 }),
+		Night: n.Night, Style: template.CSS(pageStyle()), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
+		Systems: n.systems(), Finished: !n.Ended.IsZero(), Searches: n.Searched(), Origin: n.origin(),
+		Active: n.Activities(), Lost: describeLostChecks(n.LostChecks()),
+		Harness: n.Which(func(t *results.NightTest) bool { return len(t.Failed) > 0 }),
 		Facts: []Field{
 			{"started", n.Started.UTC().Format("2006-01-02 15:04 UTC")}, {"duration", duration(n.Spent.Round(time.Second))},
 			{
@@ -146,9 +141,8 @@ func WriteNightHTML(w io.Writer, n *Night) error {
 			{"machine", n.Machine}, {"Capsize", n.Capsize},
 		},
 	}
-	withFields := func(g group) nightGroup { return nightGroup{g, g.fields(n.Runs)} }
-	data.First = lists.Map(slices.Concat(n.failures(), n.suspects()), withFields)
-	data.Closed = lists.Map(n.closed(), withFields)
+	data.First = n.groups(n.OpenBugs(), n.SuspectedBugs())
+	data.Closed = n.groups(n.ClosedBugs())
 	if len(data.First) > maxFirst {
 		data.First, data.Rest = data.First[:maxFirst], data.First[maxFirst:]
 	}

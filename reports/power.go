@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // Power shows what the checkers detect: each mutant of the reference node, and each correct variant, which must be
@@ -72,7 +73,7 @@ func (m *Mutant) outcome(d Detection) string {
 	case d.Undecided == d.Seeds:
 		return undecided
 	case m.Correct:
-		return string(Valid)
+		return string(results.Valid)
 	case m.Needs != "":
 		return notExpected
 	default:
@@ -135,7 +136,7 @@ func (p *Power) summary(where, unit string, of func(*Mutant) Detection) string {
 		case d.Seeds == 0:
 		case m.Correct:
 			variants++
-			if m.outcome(d) == string(Valid) {
+			if m.outcome(d) == string(results.Valid) {
 				valid++
 			}
 		default:

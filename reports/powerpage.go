@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 var powerPage = sync.OnceValue(func() *template.Template {
@@ -30,11 +32,11 @@ func (r powerRow) Word() string { return classOf(&r.Mutant) }
 func classOf(m *Mutant) string {
 	switch {
 	case m.Wrong():
-		return string(Invalid)
+		return string(results.Invalid)
 	case m.Problem != "" || m.Undecided():
-		return string(Unknown)
+		return string(results.Unknown)
 	default:
-		return string(Valid)
+		return string(results.Valid)
 	}
 }
 

@@ -7,66 +7,28 @@
 package reports
 
 import (
-	"time"
-
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/follow"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
-// Run is the input of every report.
+// Run is a run that has been judged, from which its reports are written.
 type Run struct {
-	ID, Name  string
-	Started   time.Time
-	Ended     time.Time // zero: the checker was killed
-	Dir       string
-	Command   string   // the command line that repeats the run
-	Plan      []Field  // the resolved plan, in order
-	Inputs    []Field  // files that repeat the run on another machine: name and content
-	Elsewhere string   // the command for that, in their directory
-	Needs     []string // what that machine needs besides
-	Install   string   // the command that builds, in a clone, the Capsize that made the run; empty: unknown
-	Virtual   bool     // the run was simulated, and has no wall clock
-	Past      Past
-	System    string
-	Release   string     // of the system, as its program reports it; empty: unknown
-	Version   string     // of Capsize
-	Job       rundir.Job // of CI; zero: none
-	// Environment describes the machines.
-	Environment []Field
-	Nodes       []string
-	Seed        uint64
-	Verdict     string                 // "valid", "invalid", "unknown", "harness failed"
-	Title, Kind string                 // of a failure; empty: those of [TitleOf]
-	Headline    string                 // one sentence
-	Harness     []string               // what failed in the harness itself
-	Warnings    []string               // what is alarming about the system, although it proves no violation
-	Notes       []string               // what a reader must know to interpret the results
-	Advice      []string               // those of Notes that say what to correct in the system file
-	Conditions  []rundir.Condition     // of the plan, without which shrinking has tried the test
-	Shared      []evidence.SharedEvent // with the tests of a search that have failed in the same way
-	Origin      string                 // the commit that has introduced the failure, with the evidence of its bisection
-	Changed     []string               // the changed lines of a working copy that the evidence names
-	Hint        string                 // how to go past the violation; it has several lines
-	HasKnown    bool                   // the run has met a known finding of its system file
-	Results     []checkers.Result
-	Limits      checkers.Limits // of the checkers
-	History     []histories.Event
-	Faults      histories.FaultEffects // by name
-	Traces      map[string]string      // node to the path of its trace, below Dir; nodes without a trace are absent
-	Logs        map[string]string      // node to the path of its log, likewise
-	Messages    map[string]string      // node to the path of the record of its messages, likewise
-	Derived     bool                   // hooks in a Raft library have made the traces, and not the nodes
-	Keys        *follow.Record         // where the keys of a script were stored; may be nil
+	results.Run
 
 	mask *mask.Mask // for the lines of those files; nil until the run is masked
 	// happened is the timeline of the masked history; nil until the run is masked.
 	happened *timeline.Timeline
+}
+
+// RunOf returns a copy of a run for its reports. It returns an empty run for nil.
+func RunOf(record *results.Run) *Run {
+	if record == nil {
+		return new(Run)
+	}
+	return &Run{Run: *record}
 }
 
 // timeline returns what happened to the nodes. A run that is not masked belongs to its caller, who may still change it.
@@ -82,8 +44,8 @@ func (r *Run) checked() *checkers.Run {
 	return &checkers.Run{Started: r.Started, Nodes: r.Nodes, History: r.History, Faults: r.Faults}
 }
 
-// Field is one key of the plan.
-type Field struct{ Key, Value string }
+// Field is a key with its value.
+type Field = results.Field
 
 // harnessFailed is the verdict of a run that is no evidence about the system.
 const harnessFailed = "harness failed"

@@ -4,23 +4,25 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestEveryFormatHasTheChecklist(t *testing.T) {
-	e := &Exploration{Verdict: "invalid", OnlyRules: true, Rules: Checklist{
-		{Name: "first", Topic: "reads", Section: "paper 8", Result: RuleHeld, Story: []string{"n1 leads"}},
-		{Name: "second", Topic: "reads", Result: RuleViolated, Why: "Stale <read>", Report: "runs/a/b/report.html"},
-		{Name: "third", Topic: "snapshots", Result: RuleNotReached, Why: "too slow"},
-		{Name: "fourth", Topic: "snapshots", Result: RuleNotApplicable, Why: "it needs `data`"},
+	e := &results.Exploration{Verdict: "invalid", OnlyRules: true, Rules: results.Checklist{
+		{Name: "first", Topic: "reads", Section: "paper 8", Result: results.RuleHeld, Story: []string{"n1 leads"}},
+		{Name: "second", Topic: "reads", Result: results.RuleViolated, Why: "Stale <read>", Report: "runs/a/b/report.html"},
+		{Name: "third", Topic: "snapshots", Result: results.RuleNotReached, Why: "too slow"},
+		{Name: "fourth", Topic: "snapshots", Result: results.RuleNotApplicable, Why: "it needs `data`"},
 	}}
-	text := func(w io.Writer) error { return e.WriteText(w, false) }
+	text := func(w io.Writer) error { return WriteSearchText(w, e, false) }
 	for _, c := range []struct {
 		write func(io.Writer) error
 		want  []string
 	}{
 		{text, []string{"Reads\n  ✓ held", "paper 8", "✗ violated", "Stale <read>", "too slow", "– not applicable"}},
-		{e.WriteHTML, []string{"<li>n1 leads", "Stale &lt;read&gt;", `"../../a/b/report.html"`, "<code>data</code>"}},
-		{e.WriteJUnit, []string{`name="rule first"`, `failures="1"`, `skipped="2"`, "not reached: too slow"}},
+		{of(WriteSearchHTML, e), []string{"<li>n1 leads", "Stale &lt;read&gt;", `"../../a/b/report.html"`, "<code>data</code>"}},
+		{of(WriteSearchJUnit, e), []string{`name="rule first"`, `failures="1"`, `skipped="2"`, "not reached: too slow"}},
 	} {
 		var out strings.Builder
 		if err := c.write(&out); err != nil {
@@ -35,20 +37,20 @@ func TestEveryFormatHasTheChecklist(t *testing.T) {
 }
 
 func TestEveryFormatTellsConfirmedRulesFromOthers(t *testing.T) {
-	e := &Exploration{Verdict: "valid", OnlyRules: true, Rules: Checklist{
-		{Name: "first", Topic: "reads", Result: RuleHeld, Observed: SituationConfirmed, Evidence: []string{"n1 has <k1>"}},
-		{Name: "second", Topic: "reads", Result: RuleHeld, Observed: SituationUnobserved, Why: "a trace would show it"},
-		{Name: "third", Topic: "reads", Result: RuleNotReached, Observed: SituationAbsent, Why: "n1 has too few"},
+	e := &results.Exploration{Verdict: "valid", OnlyRules: true, Rules: results.Checklist{
+		{Name: "first", Topic: "reads", Result: results.RuleHeld, Observed: results.SituationConfirmed, Evidence: []string{"n1 has <k1>"}},
+		{Name: "second", Topic: "reads", Result: results.RuleHeld, Observed: results.SituationUnobserved, Why: "a trace would show it"},
+		{Name: "third", Topic: "reads", Result: results.RuleNotReached, Observed: results.SituationAbsent, Why: "n1 has too few"},
 	}}
-	text := func(w io.Writer) error { return e.WriteText(w, false) }
+	text := func(w io.Writer) error { return WriteSearchText(w, e, false) }
 	for name, c := range map[string]struct {
 		write func(io.Writer) error
 		want  []string
 	}{
 		"text":    {text, []string{"✓ held", "n1 has <k1>", "~ unconfirmed"}},
-		"page":    {e.WriteHTML, []string{"✓ held", "n1 has &lt;k1&gt;", "~ unconfirmed"}},
-		"summary": {e.WriteSummary, []string{"2 held (1 unconfirmed)", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
-		"junit":   {e.WriteJUnit, []string{"<system-out>confirmed: ", "<system-out>unobserved: ", `skipped="1"`}},
+		"page":    {of(WriteSearchHTML, e), []string{"✓ held", "n1 has &lt;k1&gt;", "~ unconfirmed"}},
+		"summary": {of(WriteSearchSummary, e), []string{"2 held (1 unconfirmed)", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
+		"junit":   {of(WriteSearchJUnit, e), []string{"<system-out>confirmed: ", "<system-out>unobserved: ", `skipped="1"`}},
 	} {
 		var out strings.Builder
 		if err := c.write(&out); err != nil {
@@ -63,19 +65,19 @@ func TestEveryFormatTellsConfirmedRulesFromOthers(t *testing.T) {
 }
 
 func TestDifferentBugsOfOneKindAreDifferentCases(t *testing.T) {
-	e := &Exploration{Failures: []Failure{{Kind: "lost-write", Rule: "a"}, {Kind: "lost-write", Rule: "b"}}}
-	if first, second := e.caseName(0), e.caseName(1); first != "lost-write " || first == second {
+	e := &results.Exploration{Failures: []results.Failure{{Kind: "lost-write", Rule: "a"}, {Kind: "lost-write", Rule: "b"}}}
+	if first, second := (search{e}).caseName(0), (search{e}).caseName(1); first != "lost-write " || first == second {
 		t.Errorf("the cases are %q and %q", first, second)
 	}
 }
 
 func TestThePageOfASearchBeginsWithItsCommitAndCauseAndFoldsUntriedRules(t *testing.T) {
-	e := &Exploration{
-		Verdict: "invalid", Commit: "0123456789abcdef", Failures: []Failure{{Title: "Lost", LikelyCause: "n1 forgot"}},
-		Rules: Checklist{{Name: "played", Result: RuleHeld}, {Name: "waiting", Result: RuleNotReached, NotTried: true}},
+	e := &results.Exploration{
+		Verdict: "invalid", Commit: "0123456789abcdef", Failures: []results.Failure{{Title: "Lost", LikelyCause: "n1 forgot"}},
+		Rules: results.Checklist{{Name: "played", Result: results.RuleHeld}, {Name: "waiting", Result: results.RuleNotReached, NotTried: true}},
 	}
 	var page strings.Builder
-	if err := e.WriteHTML(&page); err != nil {
+	if err := WriteSearchHTML(&page, e); err != nil {
 		t.Fatal(err)
 	}
 	rest := page.String()

@@ -115,7 +115,7 @@ func factsOf(r *Run, operations int, d *pageData) []fact {
 	if r.Job.Link != "" {
 		facts = append(facts, fact{"CI job", r.Job.Link, r.Job.Link})
 	}
-	return append(facts, r.Past.facts()...)
+	return append(facts, pastFacts(r.Past)...)
 }
 
 // fieldsOf returns the facts of the run itself.

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -80,9 +81,9 @@ func TestThePageHasTheLastMessagesAndLogsWithTheTimesAndNamesOfTheStory(t *testi
 }
 
 func TestASearchLinksTheRunOfAKnownFinding(t *testing.T) {
-	search := &Exploration{Verdict: "valid", Known: []known.Count{{Count: 2, Report: "/home/runs/test/time/report.html"}}}
+	search := &results.Exploration{Verdict: "valid", Known: []known.Count{{Count: 2, Report: "/home/runs/test/time/report.html"}}}
 	var page strings.Builder
-	if err := search.WriteHTML(&page); err != nil {
+	if err := WriteSearchHTML(&page, search); err != nil {
 		t.Fatal(err)
 	}
 	wants(t, page.String(), `<a href="../../test/time/report.html">`)
@@ -90,9 +91,9 @@ func TestASearchLinksTheRunOfAKnownFinding(t *testing.T) {
 }
 
 func TestARuleThatWasNotReachedLeadsToTheRemedies(t *testing.T) {
-	for result, leads := range map[RuleResult]bool{RuleHeld: false, RuleNotReached: true} {
+	for result, leads := range map[results.RuleResult]bool{results.RuleHeld: false, results.RuleNotReached: true} {
 		var text strings.Builder
-		err := (&Exploration{Verdict: "valid", OnlyRules: true, Rules: Checklist{{Topic: "reads", Result: result}}}).WriteText(&text, false)
+		err := WriteSearchText(&text, &results.Exploration{Verdict: "valid", OnlyRules: true, Rules: results.Checklist{{Topic: "reads", Result: result}}}, false)
 		if err != nil || strings.Contains(text.String(), Troubleshooting) != leads {
 			t.Errorf("%s: %v\n%s", result, err, &text)
 		}

@@ -3,20 +3,22 @@ package reports
 import (
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
-func someStages() Stages {
-	cell := func(stage, by string, c Interruption) Interruption {
+func someStages() results.Stages {
+	cell := func(stage, by string, c results.Interruption) results.Interruption {
 		c.Procedure, c.Stage, c.By = "replay", stage, by
 		return c
 	}
-	return Stages{
-		cell("alone", "new-leader", Interruption{Tests: 2, Reached: 1, Unconfirmed: 1, Evidence: `n1 logged "<b>"`}),
-		cell("alone", "node-power", Interruption{Why: "it needs FUSE"}),
-		cell("alone", "node-restart", Interruption{Tests: 2, Reached: 1, Failed: 1}),
-		cell("starting", "new-leader", Interruption{Tests: 2, Unconfirmed: 2, Why: "it started too fast"}),
-		cell("starting", "node-power", Interruption{Tests: 1, Why: "no leader"}),
-		cell("starting", "node-restart", Interruption{}),
+	return results.Stages{
+		cell("alone", "new-leader", results.Interruption{Tests: 2, Reached: 1, Unconfirmed: 1, Evidence: `n1 logged "<b>"`}),
+		cell("alone", "node-power", results.Interruption{Why: "it needs FUSE"}),
+		cell("alone", "node-restart", results.Interruption{Tests: 2, Reached: 1, Failed: 1}),
+		cell("starting", "new-leader", results.Interruption{Tests: 2, Unconfirmed: 2, Why: "it started too fast"}),
+		cell("starting", "node-power", results.Interruption{Tests: 1, Why: "no leader"}),
+		cell("starting", "node-restart", results.Interruption{}),
 	}
 }
 
@@ -34,8 +36,8 @@ func TestACellCountsAsReachedOnlyIfItsStageWasObserved(t *testing.T) {
 
 func TestTheStagesOfWorkersAddUp(t *testing.T) {
 	other := someStages()
-	other[3] = Interruption{Procedure: "replay", Stage: "starting", By: "new-leader", Tests: 1, Reached: 1}
-	all := Stages(nil).Merge(someStages()).Merge(other)
+	other[3] = results.Interruption{Procedure: "replay", Stage: "starting", By: "new-leader", Tests: 1, Reached: 1}
+	all := results.Stages(nil).Merge(someStages()).Merge(other)
 	if c := all[3]; len(all) != len(other) || c.Tests != 3 || c.Reached != 1 || c.Why != "" || all[0].Tests != 4 {
 		t.Errorf("%+v", all)
 	}
@@ -43,7 +45,7 @@ func TestTheStagesOfWorkersAddUp(t *testing.T) {
 
 func TestThePageOfASearchHasTheTableOfTheStages(t *testing.T) {
 	var page strings.Builder
-	if err := (&Exploration{Verdict: "valid", Stages: someStages()}).WriteHTML(&page); err != nil {
+	if err := WriteSearchHTML(&page, &results.Exploration{Verdict: "valid", Stages: someStages()}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{

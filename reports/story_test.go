@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/story"
@@ -371,9 +372,9 @@ func TestAFailureFitsOnOneScreenAndBeginsWithAWrongSetup(t *testing.T) {
 	lacks(t, written(t, plainText, r), "setup", "consistency models")
 	problems := &checkers.FaultsEvidence{Bypassed: 1, Problems: []string{strings.Repeat("use .Dial, ", 20)}}
 	r.Results = append(r.Results, checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: problems})
-	search := &Exploration{Verdict: "invalid", Failures: []Failure{{Title: r.Title, Run: r}}}
+	search := &results.Exploration{Verdict: "invalid", Failures: []results.Failure{{Title: r.Title, Run: &r.Run}}}
 	var found strings.Builder
-	if err := search.WriteText(&found, false); err != nil {
+	if err := WriteSearchText(&found, search, false); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range []string{written(t, plainText, r), found.String()} {

@@ -48,7 +48,7 @@ func WriteSummary(w io.Writer, r *Run) error {
 		}
 		fmt.Fprintf(&b, "%d. At %s: %s\n", i+1, clock(step.At), markdown(step.Text, 2000))
 	}
-	if since := r.Past.since(); since != "" {
+	if since := failingSince(r.Past); since != "" {
 		fmt.Fprintf(&b, "\nThe test is %s.\n", since)
 	}
 	if len(r.Harness)+len(r.Notes) > 0 {

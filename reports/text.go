@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/story"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
@@ -168,12 +169,9 @@ func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 }
 
 // failure writes one of the failures of a search.
-func (t *terminal) failure(number int, f Failure) {
+func (t *terminal) failure(number int, f results.Failure) {
 	t.line("\n%d. %s", number, t.paint(red, printable(oneLine(f.Title))))
-	run := new(Run)
-	if f.Run != nil {
-		run = f.Run.masked()
-	}
+	run := RunOf(f.Run).masked()
 	t.setup(run)
 	crash := run.decidingCrash()
 	if crash != nil {
@@ -185,7 +183,7 @@ func (t *terminal) failure(number int, f Failure) {
 	}
 	t.explanation(run, steps)
 	t.otherFindings(run)
-	for _, field := range append(f.details(), Field{"report", f.Report}, Field{"rerun", f.Command}) {
+	for _, field := range append(detailsOf(f), Field{"report", f.Report}, Field{"rerun", f.Command}) {
 		t.item(field.Key, field.Value)
 	}
 	t.hint(f.Hint)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
@@ -29,10 +30,10 @@ func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
 			t.Errorf("the proof is not there once:\n%s", text)
 		}
 	}
-	test := NightTest{Name: "a", Outcome: Invalid, Run: &NightRun{Verdict: "invalid", Title: title, Headline: r.Headline}}
-	for _, write := range []func(io.Writer, *Night) error{WriteNightHTML, WriteNightSummary, WriteNightJUnit, WriteNightMessage} {
+	test := results.NightTest{Name: "a", Outcome: results.Invalid, Run: &results.NightRun{Verdict: "invalid", Title: title, Headline: r.Headline}}
+	for _, write := range []func(io.Writer, *results.Night) error{WriteNightHTML, WriteNightSummary, WriteNightJUnit, WriteNightMessage} {
 		var b strings.Builder
-		if err := write(&b, &Night{Status: 1, Tests: []NightTest{test}}); err != nil {
+		if err := write(&b, &results.Night{Status: 1, Tests: []results.NightTest{test}}); err != nil {
 			t.Fatal(err)
 		}
 		wants(t, b.String(), title)

@@ -1,12 +1,13 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // clock writes a time of the run as the checkers' explanations do.
@@ -73,9 +74,6 @@ func took(op histories.Operation) string {
 	return duration(op.Return - op.Call)
 }
 
-// Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
-func Lines(s string) string { return printable(mask.Text(words.Uncoloured(s))) }
-
 // plainDuration writes a round duration: 250 ms, 2 s.
 func plainDuration(d time.Duration) string {
 	if d%time.Second == 0 {
@@ -96,3 +94,8 @@ var (
 	short       = words.Short
 	xmlText     = words.XML
 )
+
+// sign returns the symbol of a verdict.
+func sign(verdict any) string {
+	return cmp.Or(results.Outcome(fmt.Sprint(verdict)), results.Unknown).Mark()
+}

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/histories/messages"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -76,12 +77,12 @@ func keysOf[T any](file string) (lines []string) {
 func jsonFields(t *testing.T) []string {
 	lines := slices.Concat(
 		fieldsOf[harness.Judgement](t, "verdict.json"), fieldsOf[rundir.Facts](t, "run.json"),
-		fieldsOf[rundir.Digest](t, "digest.json"), fieldsOf[reports.Night](t, "nightly.json"),
-		fieldsOf[reports.Power](t, "power.json"), fieldsOf[reports.Comparison](t, "comparison.json"),
+		fieldsOf[rundir.Digest](t, "digest.json"), fieldsOf[results.Night](t, "nightly.json"),
+		fieldsOf[reports.Power](t, "power.json"), fieldsOf[results.Comparison](t, "comparison.json"),
 		fieldsOf[histories.Event](t, "history.jsonl"), fieldsOf[invariants.Event](t, "trace.jsonl"),
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),
 		fieldsOf[harness.SweepResult](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),
-		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"), fieldsOf[reports.Exploration](t, "explore.json"),
+		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"), fieldsOf[results.Exploration](t, "explore.json"),
 		taggedFields(t, "raftnode/server", "raftnode.md"), taggedFields(t, "internal/systems/command", "client-programs.md"))
 	for _, evidence := range []checkers.Evidence{
 		new(checkers.Table), new(checkers.LinearizabilityEvidence), new(checkers.LeadersEvidence),

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // recordsOfNights returns the paths of the records below a directory of runs, with the oldest first.
@@ -17,8 +17,8 @@ func recordsOfNights(runs string) []string {
 	return paths
 }
 
-func readNight(t *testing.T, path string) *reports.Night {
-	night := new(reports.Night)
+func readNight(t *testing.T, path string) *results.Night {
+	night := new(results.Night)
 	must(t, json.Unmarshal([]byte(read(t, path)), night))
 	return night
 }

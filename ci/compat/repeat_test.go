@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAnOldSearchKeepsItsValuesAndItsFailures(t *testing.T) {
@@ -28,7 +29,7 @@ func TestAnOldSearchKeepsItsValuesAndItsFailures(t *testing.T) {
 		keeps(t, read(t, records[0]), string(saved))
 		failure := search.Failures[0]
 		var page strings.Builder
-		must(t, search.WriteHTML(&page))
+		must(t, reports.WriteSearchHTML(&page, search))
 		if !strings.Contains(page.String(), failure.Title) {
 			t.Errorf("the page lacks %q", failure.Title)
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A plantedEdit replaces a text in a file of docs/examples/unchanged.
@@ -54,23 +54,23 @@ func playFiveNights(t *testing.T, search, afterFix string) {
 	r.commitHarmless(6)
 	first := r.commitEdit(forgetsItsLog.file, forgetsItsLog.correct, forgetsItsLog.wrong)
 	r.commitHarmless(4)
-	found := r.wantNight("6m", "1 failure: 1 new.", map[string]reports.FailureState{first: reports.FailureNew})
+	found := r.wantNight("6m", "1 failure: 1 new.", map[string]results.FailureState{first: results.FailureNew})
 
 	r.commitHarmless(1)
 	second := r.commitEdit(panicsAtStepDown.file, panicsAtStepDown.correct, panicsAtStepDown.wrong)
 	r.commitHarmless(1)
 	again := r.wantNight("6m", "2 failures: 1 new, 1 still there.",
-		map[string]reports.FailureState{first: reports.FailureRemains, second: reports.FailureNew})
+		map[string]results.FailureState{first: results.FailureRemains, second: results.FailureNew})
 	if old := again.Tests[0].Failures[0]; !old.Since.Equal(found.Started) || old.SinceCommit != found.Tests[0].Commit {
 		t.Errorf("the first failure is now from %s and %s", old.Since, old.SinceCommit)
 	}
 
 	r.commitEdit(forgetsItsLog.file, forgetsItsLog.wrong, forgetsItsLog.correct)
 	r.wantNight(afterFix, "1 failure: 1 still there; 1 gone.",
-		map[string]reports.FailureState{first: reports.FailureGone, second: reports.FailureRemains})
+		map[string]results.FailureState{first: results.FailureGone, second: results.FailureRemains})
 
 	r.commitEdit(panicsAtStepDown.file, panicsAtStepDown.wrong, panicsAtStepDown.correct)
-	r.wantNight(afterFix, "No failure; 1 gone.", map[string]reports.FailureState{second: reports.FailureGone})
+	r.wantNight(afterFix, "No failure; 1 gone.", map[string]results.FailureState{second: results.FailureGone})
 }
 
 // The nights without faults cannot find the bug, as a night may miss a rare one.
@@ -98,7 +98,7 @@ func TestABugThatANightFindsLateAndJustBeforeItIsKilledGetsItsCommit(t *testing.
 		links, _ := filepath.Glob("/proc/[0-9]*/cwd")
 		return !slices.ContainsFunc(links, func(link string) bool { return files.Same(link, r.last) })
 	})
-	night := r.wantNight("4m", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
+	night := r.wantNight("4m", "1 failure: 1 still there.", map[string]results.FailureState{guilty: results.FailureRemains})
 	for _, name := range []string{"report.html", "summary.md"} {
 		ticket := read(t, filepath.Join(r.last, "capsize-runs", night.Tests[0].Failures[0].Run.Path, name))
 		if !strings.Contains(ticket, "commit "+guilty[:12]+" fails") {
@@ -114,10 +114,10 @@ func TestACommitThatKeepsTheClusterFromStartingIsAFailure(t *testing.T) {
 	r.commitHarmless(1)
 	const correct, wrong = "func campaign() {", "func campaign() {\n\tif term >= 0 {\n\t\treturn\n\t}"
 	guilty := r.commitEdit("raft.go", correct, wrong)
-	r.wantNight("90s", "1 failure: 1 new.", map[string]reports.FailureState{guilty: reports.FailureNew})
-	r.wantNight("30s", "1 failure: 1 still there.", map[string]reports.FailureState{guilty: reports.FailureRemains})
+	r.wantNight("90s", "1 failure: 1 new.", map[string]results.FailureState{guilty: results.FailureNew})
+	r.wantNight("30s", "1 failure: 1 still there.", map[string]results.FailureState{guilty: results.FailureRemains})
 	r.commitEdit("raft.go", wrong, correct)
-	r.wantNight("2m", "No failure; 1 gone.", map[string]reports.FailureState{guilty: reports.FailureGone})
+	r.wantNight("2m", "No failure; 1 gone.", map[string]results.FailureState{guilty: results.FailureGone})
 }
 
 func TestAFailureIsNotGoneInANightThatHasLostItsHook(t *testing.T) {
@@ -245,7 +245,7 @@ func (r *nightlyRepository) runJob(budget string) (status int, log string) {
 }
 
 // lastNight returns the record and the summary of the last job.
-func (r *nightlyRepository) lastNight() (night *reports.Night, summary string) {
+func (r *nightlyRepository) lastNight() (night *results.Night, summary string) {
 	r.t.Helper()
 	pages, _ := filepath.Glob(filepath.Join(r.last, "capsize-runs/nightly/*/summary.md"))
 	if len(pages) != 1 {
@@ -258,7 +258,7 @@ func (r *nightlyRepository) lastNight() (night *reports.Night, summary string) {
 }
 
 // wantNight runs a night, and compares its summary with a headline, and the states of its failures by their commits.
-func (r *nightlyRepository) wantNight(budget, headline string, states map[string]reports.FailureState) *reports.Night {
+func (r *nightlyRepository) wantNight(budget, headline string, states map[string]results.FailureState) *results.Night {
 	r.t.Helper()
 	status, log := r.runJob(budget)
 	r.t.Log(log)
@@ -277,7 +277,7 @@ func (r *nightlyRepository) wantNight(budget, headline string, states map[string
 		}
 	}
 	for commit, state := range states {
-		isRight := func(f *reports.NightFailure) bool { return f.State == state && r.leadsTo(commit, f, summary) }
+		isRight := func(f *results.NightFailure) bool { return f.State == state && r.leadsTo(commit, f, summary) }
 		if !slices.ContainsFunc(failures, isRight) {
 			r.t.Errorf("the failure of commit %s is not %s:\n%s", commit, state, summary)
 		}
@@ -287,9 +287,9 @@ func (r *nightlyRepository) wantNight(budget, headline string, states map[string
 
 // leadsTo reports whether a failure names a commit. With real processes a range that contains the commit suffices,
 // because the bisection needs more time than these short nights can give it.
-func (r *nightlyRepository) leadsTo(commit string, f *reports.NightFailure, summary string) bool {
+func (r *nightlyRepository) leadsTo(commit string, f *results.NightFailure, summary string) bool {
 	r.t.Helper()
-	isShown := func(hash string) bool { return f.State == reports.FailureGone || strings.Contains(summary, hash[:12]) }
+	isShown := func(hash string) bool { return f.State == results.FailureGone || strings.Contains(summary, hash[:12]) }
 	if f.Culprit != "" {
 		return f.Culprit == commit && isShown(commit)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/commands/mutants"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // ruleMutant is an entry of testdata/rule-mutants.yaml.
@@ -95,7 +95,7 @@ func editSystemFile(t *testing.T, file string, edit func(text string) string) {
 	}
 }
 
-func checkRules(t *testing.T, system string, rules ...string) (result reports.Exploration) {
+func checkRules(t *testing.T, system string, rules ...string) (result results.Exploration) {
 	t.Helper()
 	c := newChecker(t, append([]string{"rules", "--json", "--quiet", "--rate=100", "--system", system}, rules...)...)
 	status := c.run(t)
@@ -188,16 +188,16 @@ func TestTheRulesFindTheirMutants(t *testing.T) {
 					line := checkRules(t, system, rule).Rules[0]
 					// A mutant may show as a crash, which does not contradict the statement of every rule.
 					wasRunning := strings.HasPrefix(line.Why, "its script was running")
-					failsInSituation := line.Result == reports.RuleViolated || wasRunning
+					failsInSituation := line.Result == results.RuleViolated || wasRunning
 					switch {
 					// Some bugs fail the calibration too, but the script of the rule must still fail in its situation.
-					case failsInSituation, line.BlockedBy != "" && line.Observed != reports.SituationAbsent:
+					case failsInSituation, line.BlockedBy != "" && line.Observed != results.SituationAbsent:
 						t.Attr("attempts", strconv.Itoa(attempt))
 						t.Logf("%s was found in attempt %d", m.Name, attempt)
 						return
-					case line.Result == reports.RuleNotApplicable && line.Lack == faultspec.MachineLacks:
+					case line.Result == results.RuleNotApplicable && line.Lack == faultspec.MachineLacks:
 						t.Skip(line.Why)
-					case line.Result == reports.RuleHeld && line.Observed == reports.SituationConfirmed:
+					case line.Result == results.RuleHeld && line.Observed == results.SituationConfirmed:
 						t.Errorf("attempt %d confirmed the rule in spite of %s: %q", attempt, m.Name, line.Evidence)
 					default:
 						t.Logf("attempt %d: %s: %s", attempt, line.Result, line.Why)

@@ -20,7 +20,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // workerUser runs commands of the checker in one directory, on the stand-in or on the cluster of ci/kubernetes.
@@ -270,7 +270,7 @@ func exploresASystemFile(u workerUser) {
 	u.writeStore("?consistency=stale")
 	u.write("capsize.yaml", "system: store/store.yaml\nnodes: 3\nrate: 200\nkeys: 1\n")
 	u.env = append(u.env, "CAPSIZE_CONCURRENCY=6")
-	var result reports.Exploration
+	var result results.Exploration
 	if err := json.Unmarshal([]byte(u.run(1, "explore --workers=2 --budget=1h --shrink=0 --json")), &result); err != nil {
 		u.t.Fatal(err)
 	}
@@ -308,7 +308,7 @@ tests:
 	u.run(0, "nightly ci/matrix.yaml --workers=2 --seed=5")
 	u.checkRuns()
 	records, _ := filepath.Glob(filepath.Join(u.dir, "runs/nightly/*/nightly.json"))
-	var night reports.Night
+	var night results.Night
 	if text, err := os.ReadFile(records[0]); errors.Join(err, json.Unmarshal(text, &night)) != nil || night.Ran() != 2 ||
 		!strings.HasSuffix(night.Command, "checker nightly ci/matrix.yaml --seed=5") {
 		u.t.Fatalf("%+v", night)

@@ -31,30 +31,37 @@ import (
 var mayImport = map[string][]string{
 	"cmd":         {"programs"},
 	"cmd/checker": {"cli"},
-	"capsizetest": {"harness", "search", "virtual"},
-	"cli":         {"commands", "search", "harness", "virtual", "deploy", "reports", "run", "script", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"commands":    {"search", "harness", "virtual", "deploy", "reports", "run", "script", "programs", "checkers", "systems", "clusters", "histories"},
+	"capsizetest": {"harness", "search", "virtual", "reports"},
+	"cli":         {"commands", "search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"commands":    {"search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "systems", "clusters", "histories"},
 
-	"search/.":       {"harness", "search", "deploy", "virtual", "run", "script", "reports", "checkers", "nemesis", "systems", "histories"},
-	"search/trial":   {"harness", "search/tally", "run", "reports", "checkers", "nemesis/schedule", "histories"},
-	"search/shrink":  {"harness", "search/minimize", "run", "reports", "checkers", "nemesis/schedule", "histories"},
-	"search/subject": {"harness", "search/coverage", "search/explore", "search/trial", "virtual", "run", "script", "reports", "checkers", "nemesis", "histories"},
-	"search/sources": {"harness", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "reports", "nemesis/schedule", "histories"},
-	"harness":        {"lockstep", "deploy", "virtual", "simulation/reference", "search", "foreign", "run", "script", "raftnode/kv", "reports", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"search":         {"run/aside", "run/evidence", "run/recurrence", "run/rundir", "run/timeline", "script/checklist", "reports", "checkers", "nemesis/schedule", "clusters", "histories"},
+	// These decide, so they keep their state in results, and leave its presentation to others.
+	"commands/nightly": {"commands", "search", "harness", "virtual", "reports/publish", "results", "run", "checkers", "clusters"},
+	"commands/bisect":  {"search", "harness", "deploy", "reports/publish", "results", "run", "systems", "clusters"},
+	"commands/repeat":  {"commands/regress", "search", "harness", "virtual", "reports/publish", "results", "run"},
+	"search/tally":     {"results", "run/aside", "run/recurrence", "run/rundir", "checkers"},
 
-	"deploy":               {"run", "programs", "reports", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"search/.":       {"harness", "search", "deploy", "virtual", "run", "script", "reports", "results", "checkers", "nemesis", "systems", "histories"},
+	"search/trial":   {"harness", "search/tally", "run", "reports", "results", "checkers", "nemesis/schedule", "histories"},
+	"search/shrink":  {"harness", "search/minimize", "run", "reports", "results", "checkers", "nemesis/schedule", "histories"},
+	"search/subject": {"harness", "search/coverage", "search/explore", "search/trial", "virtual", "run", "script", "reports", "results", "checkers", "nemesis", "histories"},
+	"search/sources": {"harness", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "results", "nemesis/schedule", "histories"},
+	"harness":        {"lockstep", "deploy", "virtual", "simulation/reference", "search", "foreign", "run", "script", "raftnode/kv", "reports", "results", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"search":         {"run/aside", "run/evidence", "run/recurrence", "run/rundir", "run/timeline", "script/checklist", "reports", "results", "checkers", "nemesis/schedule", "clusters", "histories"},
+
+	"deploy":               {"run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"deploy/build":         {"systems", "clusters"},
 	"virtual":              {"deploy/build", "simulation/faults", "simulation/network", "run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation":           {"search", "run", "script", "raftnode", "reports", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":           {"search", "run", "script", "raftnode", "reports", "results", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults":    {"nemesis/scheduler", "nemesis/catalog", "nemesis/schedule", "clusters", "histories"},
 	"simulation/reference": {"simulation/faults", "run", "script", "raftnode", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
 	"lockstep":             {},
 	"programs":             {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 
 	"foreign":         {"run/verdict", "run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"reports":         {"script/checklist", "run/causes", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
-	"reports/publish": {"reports", "run/rundir", "nemesis/schedule"},
+	"reports":         {"results", "run/causes", "run/evidence", "run/follow", "run/rundir", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
+	"results":         {"script/checklist", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "checkers", "histories"},
+	"reports/publish": {"reports", "results", "run/rundir", "nemesis/schedule"},
 	"run":             {"script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"run/conform":     {"run", "workloads", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"script":          {"run/clientloop", "run/clock", "run/evidence", "run/follow", "run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
@@ -88,11 +95,11 @@ var mayImport = map[string][]string{
 
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
-	"ci/soak":                  {"harness", "commands/nightly", "deploy/build", "reports", "run/rundir"},
+	"ci/soak":                  {"harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
 	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
-	"ci/bench/explore":         {"ci/bench/internal", "reports"},
-	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "commands/bisect", "reports"},
+	"ci/bench/explore":         {"ci/bench/internal", "results"},
+	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "commands/bisect", "results"},
 	"ci/bench/realbugs":        {"commands/regress", "harness", "search", "virtual"},
 	"ci/bench/simulate":        {"harness", "search", "virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},
@@ -223,6 +230,14 @@ func TestTheLayoutRefusesUpwardImports(t *testing.T) {
 	for _, wrong := range [][2]string{{"checkers", "harness"}, {"internal/search/tally", "harness"}, {"histories", "checkers"}, {"raftnode/raft", "raftnode/wal"}, {"raftnode/server", "histories"}, {"nowhere", "histories"}} {
 		if allowed(wrong[0], wrong[1]) {
 			t.Errorf("%s may import %s", wrong[0], wrong[1])
+		}
+	}
+}
+
+func TestWhatDecidesCannotImportReports(t *testing.T) {
+	for _, dir := range []string{"results", "search/tally", "search/sources/cells", "commands/nightly", "commands/bisect", "commands/repeat"} {
+		if allowed("internal/"+dir, "reports") || !allowed("internal/"+dir, "internal/results") {
+			t.Errorf("%s must be allowed to import results, and not reports", dir)
 		}
 	}
 }

@@ -93,14 +93,14 @@
   notes:
     - "harness: faults, because"
     - "harness: skipped, not supported on this cluster"
-    - "reports: %d without faults"
+    - "results: %d without faults"
     - "ssh: faults of the network and of disks do"
     - "ssh: the system is %s, and most faults need"
 - allowed-by: >-
     An entry of `known` accepts the finding, and whatever its cause has cut off. A search is unknown if that happens
     to most of its tests.
   notes:
-    - "reports: with known findings"
+    - "results: with known findings"
     - "search: a failure counts as the known finding %q"
     - "search: the release %s failed %d of %s with"
     - "tally: known findings in"
@@ -153,7 +153,7 @@
     - "machines: no snapshot of a test had data in"
     - "machines: the states of the state machines could not"
     - "machines: their snapshots are neither JSON nor gob, and"
-    - "reports: lost check"
+    - "results: lost check"
     - "simulator: Raft's invariants were"
     - "verdict: addCaveats adds e.Error"
 - allowed-by: >-
@@ -279,7 +279,7 @@
   notes:
     - "historyfile: No violation found in %d tests"
     - "repeat: with other seeds and times"
-    - "reports: No failure"
+    - "results: No failure"
     - "search: No violation in"
     - "search: so far, after"
     - "verdict: No violation found"
@@ -430,7 +430,7 @@
     - "harness: the drawn tests of"
     - "search: %d or more Raft groups, which did not"
     - "search: a preload of %s, which the system did"
-    - "search: noteAccident adds reports.Lines(words.Short(strings.Join(details, ; ), maxDetails))"
+    - "search: noteAccident adds mask.Lines(words.Short(strings.Join(details, ; ), maxDetails))"
     - "search: or more, which did not start"
     - "search: values above %s, after a test with %s"
     - "search: which did not start"
@@ -440,7 +440,7 @@
 - complete: >-
     A timeout under overload leaves its test undecided, and a search is unknown if too many of its tests are.
   notes:
-    - "reports: the machine was overloaded during %s, which hides"
+    - "results: the machine was overloaded during %s, which hides"
 - complete: >-
     The note is about the course of the search, its measurements or its reports. Every test is judged in the same way.
   notes:
@@ -466,9 +466,9 @@
 - not-valid: >-
     A worker, a build or a test has failed or is stuck, which the tally counts against the whole search.
   notes:
-    - "cli: explore adds reports.Lines(err.Error())"
+    - "cli: explore adds mask.Lines(err.Error())"
     - "cli: note: the harness will fail in %d of"
-    - "cli: searchOf adds reports.Lines(r.Error)"
+    - "cli: searchOf adds mask.Lines(r.Error)"
     - "jobs: Exploration adds r.lost"
     - "lab: The test is incomplete, because"
     - "search: a finding does not count as known: %s"
@@ -502,21 +502,21 @@
   notes:
     - "nightly: Interrupted: the result covers only the tests that"
     - "nightly: Missing parts of the matrix"
-    - "reports: %d of %s failed, %d new"
+    - "results: %d of %s failed, %d new"
     - "reports: %s has no verdict: %s"
     - "reports: %s is undecided; before: %s"
     - "reports: A search of %s has no verdict: %s"
-    - "reports: In these tests"
-    - "reports: No failure so far"
-    - "reports: No test passed"
-    - "reports: No test ran"
+    - "results: In these tests"
+    - "results: No failure so far"
+    - "results: No test passed"
+    - "results: No test ran"
     - "reports: The harness failed twice in %s, for example"
-    - "reports: failed test"
-    - "reports: harness failure"
+    - "results: failed test"
+    - "results: harness failure"
     - "reports: not finished: in progress, or the checker was"
-    - "reports: the harness failed for"
-    - "reports: the result for"
-    - "reports: undecided failure"
+    - "results: the harness failed for"
+    - "results: the result for"
+    - "results: undecided failure"
 
 # Other commands
 - complete: >-

@@ -96,7 +96,7 @@ var (
 	noteSource = regexp.MustCompile(`(^(note|caveat|warning|remark|notice)|Note|Caveat|Warning|Remark|Headline)s?($|Of|On)`)
 	// otherSource matches the functions that return such texts too, although their names do not say so.
 	otherSource = regexp.MustCompile(`^(verdict\.adviceOn\w+|tally\.(depthOf|qualified)|repeat\.Shortfall|` +
-		`reports\.(uncompared|unreached|doubts|left))$`)
+		`results\.doubts|reports\.(uncompared|unreached|left))$`)
 	// notePrefix matches a text that is printed as a note, or as the summary of a skipped checker.
 	notePrefix = regexp.MustCompile(`^(note|warning): |^(checkers\.)?NotChecked$`)
 	need       = regexp.MustCompile(`^Need[A-Z]`)

@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 //go:embed soak.yaml
@@ -133,12 +133,12 @@ type counts struct {
 	runs    int
 	verdict map[string]int
 	idle    int // valid runs in which no fault took effect
-	doubts  []reports.NightRun
+	doubts  []results.NightRun
 }
 
-func count(night *reports.Night) counts {
+func count(night *results.Night) counts {
 	c := counts{verdict: make(map[string]int)}
-	add := func(run reports.NightRun) {
+	add := func(run results.NightRun) {
 		c.runs++
 		c.verdict[run.Verdict]++
 		if run.Verdict != harness.StatusValid.String() {
@@ -152,7 +152,7 @@ func count(night *reports.Night) counts {
 		if test.Run != nil {
 			add(*test.Run)
 		}
-		if test.Outcome == reports.Calm {
+		if test.Outcome == results.Calm {
 			c.idle++
 		}
 	}

@@ -6,14 +6,14 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
-func night(verdicts ...harness.Status) *reports.Night {
-	n := new(reports.Night)
+func night(verdicts ...harness.Status) *results.Night {
+	n := new(results.Night)
 	for _, verdict := range verdicts {
-		run := reports.NightRun{Path: "a/b", Verdict: verdict.String(), Headline: "the reason"}
-		n.Tests = append(n.Tests, reports.NightTest{Run: &run, Outcome: reports.Outcome(run.Verdict)})
+		run := results.NightRun{Path: "a/b", Verdict: verdict.String(), Headline: "the reason"}
+		n.Tests = append(n.Tests, results.NightTest{Run: &run, Outcome: results.Outcome(run.Verdict)})
 	}
 	return n
 }
@@ -21,7 +21,7 @@ func night(verdicts ...harness.Status) *reports.Night {
 func TestStatusCountsVerdicts(t *testing.T) {
 	valid, invalid, unknown, failed := harness.StatusValid, harness.StatusInvalid, harness.StatusUnknown, harness.StatusFailed
 	for name, test := range map[string]struct {
-		night *reports.Night
+		night *results.Night
 		want  harness.Status
 	}{
 		"all valid":                {night(valid, valid, valid, valid), valid},
@@ -29,8 +29,8 @@ func TestStatusCountsVerdicts(t *testing.T) {
 		"two of four undecided":    {night(valid, failed, valid, unknown), unknown},
 		"one invalid":              {night(valid, valid, valid, invalid), invalid},
 		"no run":                   {night(), unknown},
-		"no fault took effect":     {&reports.Night{Tests: []reports.NightTest{{Run: &reports.NightRun{Verdict: "valid"}, Outcome: reports.Calm}}}, unknown},
-		"harness failed, then not": {&reports.Night{Tests: []reports.NightTest{{Run: night(valid).Tests[0].Run, Failed: []reports.NightRun{{Verdict: failed.String()}}}}}, unknown},
+		"no fault took effect":     {&results.Night{Tests: []results.NightTest{{Run: &results.NightRun{Verdict: "valid"}, Outcome: results.Calm}}}, unknown},
+		"harness failed, then not": {&results.Night{Tests: []results.NightTest{{Run: night(valid).Tests[0].Run, Failed: []results.NightRun{{Verdict: failed.String()}}}}}, unknown},
 	} {
 		if got := count(test.night).status(26); got != test.want {
 			t.Errorf("%s: status %s, want %s", name, got, test.want)

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Progress shows a person what a run does.
@@ -76,7 +76,7 @@ func (s Snapshot) line(term string) string {
 		s.elapsed.Seconds(), s.limit.Seconds(), s.perSecond, s.ok, fail, s.info, leader, faults)
 }
 
-func printable(line string) string { return reports.Lines(strings.ReplaceAll(line, "\n", " ")) }
+func printable(line string) string { return mask.Lines(strings.ReplaceAll(line, "\n", " ")) }
 
 // showProgress prints the state of the run until ctx ends.
 func (d *Deployment) showProgress(ctx context.Context) {

@@ -10,11 +10,11 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestOnlyASearchThatMayRunScriptsOutlastsItsBudgetForThem(t *testing.T) {
@@ -69,20 +69,20 @@ func TestASearchWithoutABudgetTriesAllRulesFirstAndLeavesTimeForOtherTests(t *te
 }
 
 func TestWhichChecklistsKeepASearchFromBeingValid(t *testing.T) {
-	held := slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, 3)
-	missed := reports.Rule{Name: "late-vote", Result: reports.RuleNotReached}
-	untried := reports.Rule{Result: reports.RuleNotReached, NotTried: true}
+	held := slices.Repeat(results.Checklist{{Result: results.RuleHeld}}, 3)
+	missed := results.Rule{Name: "late-vote", Result: results.RuleNotReached}
+	untried := results.Rule{Result: results.RuleNotReached, NotTried: true}
 	for name, c := range map[string]struct {
-		lines            reports.Checklist
+		lines            results.Checklist
 		hasBudget        bool
 		named, undecided []string
 		// want is a part of the reason, or empty if the search may be valid.
 		want string
 	}{
 		"all have held":           {lines: held},
-		"none applies":            {lines: reports.Checklist{{Result: reports.RuleNotApplicable}}},
+		"none applies":            {lines: results.Checklist{{Result: results.RuleNotApplicable}}},
 		"one was not tried":       {lines: append(held[:3:3], untried), want: "before 1 rule had been tried"},
-		"the user's budget ended": {lines: reports.Checklist{untried}, hasBudget: true},
+		"the user's budget ended": {lines: results.Checklist{untried}, hasBudget: true},
 		"one of four was missed":  {lines: append(held[:3:3], missed), named: []string{"elections"}},
 		"one of three was missed": {lines: append(held[:2:2], missed), want: "Too few rules"},
 		"a named one was missed":  {lines: append(held[:3:3], missed), named: []string{"late-vote"}, want: "late-vote"},

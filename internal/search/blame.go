@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A scriptFailure has the facts that decide whether a failure counts against the rule of its script.
@@ -24,7 +25,7 @@ type scriptFailure struct {
 }
 
 // inspectFailure returns what the run of a failure says about the rules.
-func inspectFailure(o *trial.Outcome, failure reports.Failure) scriptFailure {
+func inspectFailure(o *trial.Outcome, failure results.Failure) scriptFailure {
 	cause := o.Run.Cause()
 	f := scriptFailure{
 		Rule:      failure.Rule,
@@ -89,8 +90,8 @@ func (c *conclusion) groupFailures() []rules.Bug {
 }
 
 // checklistLine returns the line of a rule in the checklist, or nil if it has none.
-func (c *conclusion) checklistLine(rule string) *reports.Rule {
-	i := slices.IndexFunc(c.ledger.result.Rules, func(line reports.Rule) bool { return line.Name == rule })
+func (c *conclusion) checklistLine(rule string) *results.Rule {
+	i := slices.IndexFunc(c.ledger.result.Rules, func(line results.Rule) bool { return line.Name == rule })
 	if i < 0 {
 		return nil
 	}
@@ -99,7 +100,7 @@ func (c *conclusion) checklistLine(rule string) *reports.Rule {
 
 // blame enters a failure in the line of its rule, if it has one. The rule counts as violated only if its script had
 // reached the situation that it tests, and the failure contradicts it. Otherwise it counts as not reached.
-func (c *conclusion) blame(f reports.Failure, circumstances scriptFailure) {
+func (c *conclusion) blame(f results.Failure, circumstances scriptFailure) {
 	line := c.checklistLine(f.Rule)
 	if line == nil {
 		return
@@ -111,27 +112,27 @@ func (c *conclusion) blame(f reports.Failure, circumstances scriptFailure) {
 	line.Report = f.Report
 	switch {
 	case reach.Why != "":
-		line.Result = reports.RuleNotReached
-		line.Why = reports.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
+		line.Result = results.RuleNotReached
+		line.Why = mask.Lines("its run failed outside its situation (" + reach.Why + "): " + f.Title)
 	case circumstances.isUnrelated:
-		line.Result = reports.RuleNotReached
-		line.Why = reports.Lines("its script was running, but the failure need not contradict the rule: " + f.Title)
+		line.Result = results.RuleNotReached
+		line.Why = mask.Lines("its script was running, but the failure need not contradict the rule: " + f.Title)
 	default:
-		line.Result = reports.RuleViolated
+		line.Result = results.RuleViolated
 		line.Why = f.Title
 	}
 }
 
 // markRuleBlocked notes in the line of the rule of f that its run has failed because of a known bug. shown is the
 // failure that reports this bug.
-func (c *conclusion) markRuleBlocked(f reports.Failure, circumstances scriptFailure, shown reports.Failure) {
+func (c *conclusion) markRuleBlocked(f results.Failure, circumstances scriptFailure, shown results.Failure) {
 	line := c.checklistLine(f.Rule)
 	if line == nil || f.Rule == shown.Rule {
 		return
 	}
 	// The line gets the situation and the report of its own run, but the result and its reason are replaced.
 	c.blame(f, circumstances)
-	line.Result = reports.RuleNotReached
+	line.Result = results.RuleNotReached
 	// A failure without a rule comes from the calibration.
 	line.BlockedBy = cmp.Or(shown.Rule, "calibration")
 	line.Why = "blocked by the bug that " + cmp.Or(shown.Rule, "the calibration") + " shows"

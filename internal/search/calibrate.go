@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
@@ -19,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A calibrator measures the system before the sources begin.
@@ -89,7 +89,7 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 }
 
 // electionPlan adapts the plan of the test without faults for the tests that measure an election.
-func (c *calibrator) electionPlan(plan harness.Plan, measured reports.Calibration) harness.Plan {
+func (c *calibrator) electionPlan(plan harness.Plan, measured results.Calibration) harness.Plan {
 	// With a longer timeout, the clients would wait for a paused node after the others have recovered. With a shorter
 	// one, they would give up on operations that are merely slow.
 	const latenciesPerTimeout, minTimeout = 5, 200 * time.Millisecond
@@ -130,9 +130,9 @@ func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 }
 
 // measurementsOf returns what a test without faults shows about the system, which is everything but its election time.
-func (c *calibrator) measurementsOf(calm *trial.Outcome) reports.Calibration {
+func (c *calibrator) measurementsOf(calm *trial.Outcome) results.Calibration {
 	operations := calm.Operations()
-	measured := reports.Calibration{
+	measured := results.Calibration{
 		Latency:    operations.P50,
 		LatencyP99: operations.P99,
 		Throughput: float64(operations.OK) / calm.Plan.TimeLimit.Seconds(),
@@ -184,7 +184,7 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 }
 
 // apply passes the measurements to the subject and the result.
-func (c *calibrator) apply(measured reports.Calibration) {
+func (c *calibrator) apply(measured results.Calibration) {
 	c.ledger.mu.Lock()
 	defer c.ledger.mu.Unlock()
 	c.subject.ApplyCalibration(measured, c.parallel)
@@ -249,7 +249,7 @@ func pausesInTurn(targets []string, pause time.Duration) (faults schedule.Schedu
 // slowElection says why a measured election is suspicious. It returns "" if it is not. The timeouts of a system are
 // known from its settings, or else from its start, which includes an election and is measured only in real time. If
 // several settings are election timeouts, the last one counts, with the first of its values.
-func slowElection(measured reports.Calibration, settings []explore.Setting) string {
+func slowElection(measured results.Calibration, settings []explore.Setting) string {
 	// An election is slow if it takes slowFactor times as long as usual, and at least minSlowElection.
 	const (
 		slowFactor      = 5

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/explore"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAnElectionIsSlowOnlyIfItFarExceedsTheTimeoutsOfItsSystem(t *testing.T) {
@@ -25,7 +25,7 @@ func TestAnElectionIsSlowOnlyIfItFarExceedsTheTimeoutsOfItsSystem(t *testing.T) 
 	} {
 		t.Run(fmt.Sprintf("election=%v,start=%v,timeout=%v", c.election, c.start, c.timeout), func(t *testing.T) {
 			settings := []explore.Setting{{Name: "election-timeout", Values: []string{c.timeout}}}
-			got := slowElection(reports.Calibration{Election: c.election, Start: c.start}, settings)
+			got := slowElection(results.Calibration{Election: c.election, Start: c.start}, settings)
 			if (got != "") != c.isSlow {
 				t.Errorf("the warning is %q, want one: %t", got, c.isSlow)
 			}

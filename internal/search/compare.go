@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -38,7 +39,7 @@ type comparedTests struct {
 // caller holds c.mu.
 //
 // Tests with several Raft groups are kept apart, because their timelines show no leaders.
-func (c *comparedTests) failedLike(f *reports.Failure) *contrast.Tests {
+func (c *comparedTests) failedLike(f *results.Failure) *contrast.Tests {
 	key := f.Kind + " " + f.Cause
 	if hasGroups(f.Run) {
 		key += " with groups"
@@ -50,15 +51,15 @@ func (c *comparedTests) failedLike(f *reports.Failure) *contrast.Tests {
 }
 
 // counts returns the numbers of tests that have failed like f, of their families, and of the tests that have passed.
-func (c *comparedTests) counts(f *reports.Failure) (failed, families, passed int) {
+func (c *comparedTests) counts(f *results.Failure) (failed, families, passed int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failedLike(f).Len(), c.failedLike(f).Families(), c.passed.Len()
 }
 
 // addFailed adds a test that has ended with the failure f.
-func (c *comparedTests) addFailed(f *reports.Failure, family string) {
-	test := failedTest(f.Run, family)
+func (c *comparedTests) addFailed(f *results.Failure, family string) {
+	test := failedTest(reports.RunOf(f.Run), family)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.failedLike(f).Add(test)
@@ -82,15 +83,15 @@ func (c *comparedTests) addPassed(run *reports.Run, seen observation, isSimilar 
 }
 
 // sharedEvents returns the events that the tests with the failure f have in common, and that the passed tests lack.
-func (c *comparedTests) sharedEvents(f *reports.Failure) []evidence.SharedEvent {
+func (c *comparedTests) sharedEvents(f *results.Failure) []evidence.SharedEvent {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return contrast.Shared(failedTest(f.Run, ""), c.failedLike(f), &c.passed)
+	return contrast.Shared(failedTest(reports.RunOf(f.Run), ""), c.failedLike(f), &c.passed)
 }
 
 // addToComparison adds a test that has failed, or that has passed to its end and without a known finding. resembled is
 // the failure that the test was made to resemble, or nil.
-func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *reports.Failure) {
+func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *results.Failure) {
 	if l.subject.OnlyRules != nil {
 		// A checklist compares nothing, because its failures of one kind can be of different bugs.
 		return
@@ -107,7 +108,7 @@ func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *
 		return
 	}
 	failure := tally.FailureOf(o.Judgement, violation)
-	failure.Run = o.Run
+	failure.Run = &o.Run.Run
 	if resembled != nil && failure.Checker == resembled.Checker {
 		// The test joins the failure that it resembles even if its kind differs, because one bug can have several
 		// symptoms, such as a stale read and a lost write.
@@ -137,7 +138,7 @@ const (
 const maxShrunkRuns = 24
 
 // compareShrunk adds the runs that shrinking has left in dirs. If there are too many, it picks them at even distances.
-func (s *shrinker) compareShrunk(f *reports.Failure, dirs []string) {
+func (s *shrinker) compareShrunk(f *results.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
 		o, err := trial.LoadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
@@ -152,7 +153,7 @@ func (s *shrinker) compareShrunk(f *reports.Failure, dirs []string) {
 
 // compareVariants runs further tests to compare a failure with, until it has enough or ctx ends. These tests are not
 // part of the result, so an error ends them without being reported.
-func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
+func (s *shrinker) compareVariants(ctx context.Context, f *results.Failure) {
 	if s.subject.OnlyRules != nil {
 		// A checklist compares nothing; see [ledger.addToComparison].
 		return
@@ -198,7 +199,7 @@ func (s *shrinker) compareVariants(ctx context.Context, f *reports.Failure) {
 // comparisonLacks reports whether the comparison for f needs more tests that fail like it, and whether it needs more
 // contrast, which means passed tests or failed tests of other families. The first failedBefore failures do not count,
 // because they include the runs of shrinking, which may all have one seed.
-func (s *shrinker) comparisonLacks(f *reports.Failure, failedBefore int) (lacksFailed, lacksContrast bool) {
+func (s *shrinker) comparisonLacks(f *results.Failure, failedBefore int) (lacksFailed, lacksContrast bool) {
 	wanted := s.subject.Timing.ComparedFailures
 	failed, families, passed := s.ledger.compared.counts(f)
 	lacksPassed := passed < passedPerFailure*wanted
@@ -258,8 +259,8 @@ func keepsOriginalSeed(n int) bool {
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
 // variants of a script have all its moves in common, so its neighbours in the table of cells are tried too.
 func (s *shrinker) nextToCompare(
-	f *reports.Failure, failed trial.Test, kind comparedKind, keepsSeed bool,
-) (next trial.Test, resembled *reports.Failure, err error) {
+	f *results.Failure, failed trial.Test, kind comparedKind, keepsSeed bool,
+) (next trial.Test, resembled *results.Failure, err error) {
 	switch kind {
 	case comparedDrawn:
 		drawnTest, err := s.ledger.next(s.drawn)

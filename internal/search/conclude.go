@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -89,8 +90,8 @@ func (c *conclusion) save() error {
 
 // nameChangedLines adds the changed lines that the evidence of a failure names to the failure and to the reports of its
 // run. Shrinking replaces that run, so they are looked up each time the result is saved.
-func (c *conclusion) nameChangedLines(f *reports.Failure) error {
-	places := c.changed.NamedIn(f.Run)
+func (c *conclusion) nameChangedLines(f *results.Failure) error {
+	places := c.changed.NamedIn(reports.RunOf(f.Run))
 	f.Changed = strings.Join(places, "\n")
 	if slices.Equal(places, f.Run.Changed) {
 		return nil

@@ -6,9 +6,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxConfirmations bounds the attempts to repeat a violation that was seen on an overloaded machine. A single attempt
@@ -34,7 +34,7 @@ func (r *runner) confirm(ctx context.Context) error {
 			continue
 		}
 		r.ledger.tally.Add(tally.Undecided, 1)
-		tally.CollectUndecided(&r.ledger.result, reports.Undecided{
+		tally.CollectUndecided(&r.ledger.result, results.Undecided{
 			Reason:  "overloaded machine",
 			Tests:   1,
 			Example: suspect.Title(),

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 	"github.com/capsize-raft/capsize/internal/search/contrast"
@@ -27,7 +28,7 @@ func timelineOf(run *reports.Run) *timeline.Timeline {
 }
 
 // hasGroups reports whether the nodes of a run, which may be nil, have several Raft groups.
-func hasGroups(run *reports.Run) bool {
+func hasGroups(run *results.Run) bool {
 	listsGroups := func(e histories.Event) bool { return e.Status != nil && e.Status.Groups != nil }
 	return run != nil && slices.ContainsFunc(run.History, listsGroups)
 }

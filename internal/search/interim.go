@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // This file publishes the result of a search while it runs, so that it can be watched, and survives a kill.
@@ -21,7 +21,7 @@ const interimInterval = 5 * time.Second
 // interim has the state of the publications. Its lock keeps them in order, and is taken before that of the ledger.
 type interim struct {
 	// receive is [Options].Interim.
-	receive func(*reports.Exploration)
+	receive func(*results.Exploration)
 
 	mu sync.Mutex
 	// written is the time of the last result, and violations the number of its failures and suspects.
@@ -45,7 +45,7 @@ func (l *ledger) publishInterim() {
 }
 
 // interimResult returns a result that shares nothing mutable with the ledger, or nil if none is due. It takes the lock.
-func (l *ledger) interimResult() *reports.Exploration {
+func (l *ledger) interimResult() *results.Exploration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	violations := len(l.result.Failures) + len(l.result.Suspects)
@@ -62,7 +62,7 @@ func (l *ledger) interimResult() *reports.Exploration {
 	counted := l.tally
 	counted.Obstruct(harness.StatusUnknown, "The search has not ended")
 	counted.Conclude(&draft)
-	result := new(reports.Exploration)
+	result := new(results.Exploration)
 	if data, err := json.Marshal(draft); err != nil || json.Unmarshal(data, result) != nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func (l *ledger) interimResult() *reports.Exploration {
 }
 
 // unlinkMissing removes the links to the reports of runs that were not kept.
-func unlinkMissing(result *reports.Exploration) {
+func unlinkMissing(result *results.Exploration) {
 	for i, listed := range result.Coverage.Listed {
 		if !files.Exists(listed.Report) {
 			result.Coverage.Listed[i].Report = ""

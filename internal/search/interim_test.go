@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -18,9 +19,9 @@ import (
 
 func TestASearchPublishesItsResultEveryFewSecondsAndAtEachNewViolation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var published []*reports.Exploration
+		var published []*results.Exploration
 		l := newLedger(&subject.Subject{Budget: time.Minute, Started: time.Now()}, Options{
-			Interim: func(e *reports.Exploration) { published = append(published, e) },
+			Interim: func(e *results.Exploration) { published = append(published, e) },
 		})
 		l.result.Dir = t.TempDir()
 		l.tally.Add(tally.Passed, 3)
@@ -29,9 +30,9 @@ func TestASearchPublishesItsResultEveryFewSecondsAndAtEachNewViolation(t *testin
 		time.Sleep(interimInterval)
 		l.publishInterim()
 		l.tally.Add(tally.Violation, 1)
-		l.result.Failures = []reports.Failure{{Title: "Stale read", Tests: 1, Run: new(reports.Run)}}
+		l.result.Failures = []results.Failure{{Title: "Stale read", Tests: 1, Run: new(results.Run)}}
 		l.publishInterim()
-		got := lists.Map(published, func(e *reports.Exploration) string { return e.Verdict + ": " + e.Headline })
+		got := lists.Map(published, func(e *results.Exploration) string { return e.Verdict + ": " + e.Headline })
 		want := []string{
 			"unknown: No violation in 3 tests so far, after 0 s of 60 s",
 			"unknown: No violation in 3 tests so far, after 5 s of 60 s",
@@ -48,9 +49,9 @@ func TestASearchPublishesItsResultEveryFewSecondsAndAtEachNewViolation(t *testin
 }
 
 func TestTheSearchOfANightStopsOnlyAtAFailureThatTheNightLacks(t *testing.T) {
-	l := newLedger(new(subject.Subject), Options{After: &reports.Rotation{Reported: []reports.Symptom{{Kind: "stale-read"}}}})
+	l := newLedger(new(subject.Subject), Options{After: &results.Rotation{Reported: []results.Symptom{{Kind: "stale-read"}}}})
 	for _, kind := range []string{"stale-read", "lost-write"} {
-		l.result.Failures = append(l.result.Failures, reports.Failure{Kind: kind})
+		l.result.Failures = append(l.result.Failures, results.Failure{Kind: kind})
 		if got := l.hasFoundEnough(); got != (kind == "lost-write") {
 			t.Errorf("after a %s it stops: %t", kind, got)
 		}

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/contrast"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -20,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A ledger adds up the outcomes of all tests, and prints the progress of the search.
@@ -30,7 +31,7 @@ type ledger struct {
 	// collects is true if the search continues after a violation.
 	collects bool
 	// after has the failures that do not end the search, because its night already knows them. It may be nil.
-	after   *reports.Rotation
+	after   *results.Rotation
 	interim interim
 	// hasCalibration is false in a search of variants.
 	hasCalibration bool
@@ -44,7 +45,7 @@ type ledger struct {
 	// mu guards the fields below. While tests run, it also guards the subject and the sources, because an outcome
 	// changes them together with the result.
 	mu       sync.Mutex
-	result   reports.Exploration
+	result   results.Exploration
 	tally    tally.Tally
 	coverage *eventCounter
 	reach    reach
@@ -157,7 +158,7 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 	details := lists.Map(o.Judgement.Failures, func(p rundir.Problem) string { return p.Text })
 	// The details are cut off, so that a long error does not bury the other notes.
 	const maxDetails = 300
-	l.note("%s (%s)", summary, reports.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
+	l.note("%s (%s)", summary, mask.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
 }
 
 // hasFoundEnough reports whether the search has a new failure, and was not asked to collect more. It does not take the

@@ -9,13 +9,13 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file tells the author of a change whether a failure is theirs, by running its test on the unchanged release. A
@@ -70,7 +70,7 @@ func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string
 	case ctx.Err() != nil:
 		return ""
 	case err != nil:
-		return reports.Lines("it is undecided whether this bug is new: " + err.Error())
+		return mask.Lines("it is undecided whether this bug is new: " + err.Error())
 	}
 	return answer.String()
 }

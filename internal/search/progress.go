@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -79,12 +80,12 @@ func inSeconds(d time.Duration) string {
 	if d < 2*time.Minute {
 		return fmt.Sprintf("%d s", d/time.Second)
 	}
-	return strings.TrimSuffix(reports.Duration(d), " 0 s")
+	return strings.TrimSuffix(words.Duration(d), " 0 s")
 }
 
 // say prints a message that stays on the screen, unlike the progress line. It does not take the lock of the ledger.
 func (l *ledger) say(format string, args ...any) {
-	l.line.Say(reports.Wrap(reports.Lines(fmt.Sprintf(format, args...)), l.line.Width()))
+	l.line.Say(reports.Wrap(mask.Lines(fmt.Sprintf(format, args...)), l.line.Width()))
 }
 
 // indented is an [io.Writer] that prints each write as an indented message, without disturbing the progress line.

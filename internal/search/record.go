@@ -9,11 +9,13 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // record adds a test to the result, and removes its directory unless it is the first of its kind. A test that was
@@ -201,7 +203,7 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 	l.reportProgress()
 	if l.subject.OnlyRules == nil {
 		// A search of rules announces no failures, because only its whole checklist shows which to read first.
-		l.say("found after %s: %s", reports.Duration(added.After), added.Title)
+		l.say("found after %s: %s", words.Duration(added.After), added.Title)
 		if l.collects {
 			// The search may go on for hours before it writes its own report.
 			l.say("its report is %s", added.Report)
@@ -216,7 +218,7 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 // keepUndecidedFailure keeps a test whose violation neither counts nor is excused, so that a person or a night can try
 // it again. It reports whether the test is the first with that violation.
 func (l *ledger) keepUndecidedFailure(o *trial.Outcome) bool {
-	suspects := reports.Exploration{Failures: l.result.Suspects}
+	suspects := results.Exploration{Failures: l.result.Suspects}
 	added := tally.CollectFailure(&suspects, tally.FailureOf(o.Judgement, o.Violation(nil)))
 	if added == nil || len(suspects.Failures) > maxKeptUndecided {
 		return false
@@ -224,24 +226,24 @@ func (l *ledger) keepUndecidedFailure(o *trial.Outcome) bool {
 	l.keep(o)
 	describeFailure(added, o)
 	added.First = added.Report
-	added.Doubt = reports.Lines(o.Doubt)
+	added.Doubt = mask.Lines(o.Doubt)
 	l.result.Suspects = suspects.Failures
 	l.say("undecided: %s", added.Title)
 	return true
 }
 
 // describeFailure fills in a failure from the run that shows it.
-func describeFailure(f *reports.Failure, o *trial.Outcome) {
+func describeFailure(f *results.Failure, o *trial.Outcome) {
 	f.Title = o.Title()
-	f.Headline = reports.Lines(o.Judgement.Headline)
-	f.Run = o.Run
+	f.Headline = mask.Lines(o.Judgement.Headline)
+	f.Run = &o.Run.Run
 	f.Report = o.Report()
 	f.Command = o.Run.Command
 	f.Hint = o.Judgement.Hint
 	cause := o.Run.Cause()
 	f.LookAt = cause.Advice()
 	f.Mechanism = string(cause.Mechanism)
-	f.LikelyCause = reports.Lines(cause.Text)
+	f.LikelyCause = mask.Lines(cause.Text)
 	f.Shared = lists.Join(o.Run.Shared, "\n", evidence.SharedEvent.String)
 	if o.Facts.Program != nil {
 		f.Real = o.Facts.Program.Real

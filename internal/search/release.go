@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file compares a working copy with its release. Capsize ships entries that excuse the known bugs of a release,
@@ -312,6 +311,6 @@ func (r *releaseComparison) describeComparisons(release string, took time.Durati
 		r.ledger.tally.Obstruct(harness.StatusUnknown, "A known finding may be new: "+difference)
 	}
 	r.ledger.note("the release %s failed %d of %s with known findings too; the comparison took %s, with %s of the others",
-		release, shared, words.Plural(repeated, "repeated test"), reports.Duration(took),
+		release, shared, words.Plural(repeated, "repeated test"), words.Duration(took),
 		words.Plural(variants, "variant"))
 }

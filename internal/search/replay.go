@@ -4,11 +4,12 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // replayAll runs the test of each failure again in a new process, and records in the failure whether the history was
@@ -28,7 +29,7 @@ func (s *shrinker) replayAll(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case err != nil:
-			f.Repeated = reports.Lines("the test could not be repeated: " + err.Error())
+			f.Repeated = mask.Lines("the test could not be repeated: " + err.Error())
 		case !replayed.Exact:
 			f.Repeated = replayed.Text + seeTroubleshooting
 		default:
@@ -41,7 +42,7 @@ func (s *shrinker) replayAll(ctx context.Context) {
 //
 // They can differ because the first run shared its process with earlier tests. If new processes agree on a history that
 // fails in the same way, the failure gets such a run instead, so that its report shows what its command repeats.
-func (s *shrinker) replayFailure(ctx context.Context, f *reports.Failure) (replay.Comparison, error) {
+func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (replay.Comparison, error) {
 	first, err := trial.LoadOutcome(harness.Directory(f.Run.Dir))
 	if err != nil {
 		return replay.Comparison{}, err

@@ -14,12 +14,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // noBudget is the budget of the rules if the user has set none. No checklist takes that long.
@@ -28,7 +28,7 @@ const noBudget = 24 * time.Hour
 // Rules is like [Run], but runs only the scripts of some rules of Raft, each once and within RulesBudget. A name
 // selects a rule or a topic, and without names all rules run. The scripts choose the faults, the workload and the
 // number of nodes, whatever the plan has.
-func Rules(ctx context.Context, o Options, names []string) (*reports.Exploration, error) {
+func Rules(ctx context.Context, o Options, names []string) (*results.Exploration, error) {
 	selected, err := selectRules(names)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func CheckRuleNames(names []string) error {
 
 // runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil, because nil
 // stands for a search with drawn tests.
-func runRules(ctx context.Context, o Options, selected []rules.Rule) (*reports.Exploration, error) {
+func runRules(ctx context.Context, o Options, selected []rules.Rule) (*results.Exploration, error) {
 	// The keys that the scripts choose themselves no longer count as fixed by the user.
 	set := o.Plan.Given()
 	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
@@ -129,9 +129,9 @@ func (c *conclusion) whyRulesFallShort() string {
 	counted := countRules(lines)
 	// A search also accepts systems without elections, or without any applicable rule, whose scripts reach little.
 	mustReach := c.subject.OnlyRules != nil || c.subject.HasScripts() && counted.NotReached > 0
-	untried := lists.Filter(lines, func(line reports.Rule) bool { return line.NotTried })
-	missed := slices.IndexFunc(lines, func(line reports.Rule) bool {
-		isMissed := line.Result == reports.RuleNotReached && !line.NotTried && line.Lack == ""
+	untried := lists.Filter(lines, func(line results.Rule) bool { return line.NotTried })
+	missed := slices.IndexFunc(lines, func(line results.Rule) bool {
+		isMissed := line.Result == results.RuleNotReached && !line.NotTried && line.Lack == ""
 		return isMissed && slices.Contains(c.namedRules, line.Name)
 	})
 	switch {
@@ -148,7 +148,7 @@ func (c *conclusion) whyRulesFallShort() string {
 }
 
 // countRules counts the results of the rules that decide whether enough of a checklist has held.
-func countRules(lines reports.Checklist) checklist.Count {
+func countRules(lines results.Checklist) checklist.Count {
 	var counted checklist.Count
 	for _, line := range lines {
 		switch {
@@ -167,10 +167,10 @@ func countRules(lines reports.Checklist) checklist.Count {
 
 // isOnlySetAside reports whether a rule would have held if its valid run had not set something aside. A rule about
 // reads does not count, because the system may not promise it at all.
-func isOnlySetAside(line reports.Rule) bool {
+func isOnlySetAside(line results.Rule) bool {
 	// Each line of the checklist was made from a rule, so the lookup cannot fail.
 	rule, _ := rules.Named(line.Name)
-	return line.Result == reports.RuleNotApplicable && strings.HasPrefix(line.Why, aside.Prefix) && !rule.Reads
+	return line.Result == results.RuleNotApplicable && strings.HasPrefix(line.Why, aside.Prefix) && !rule.Reads
 }
 
 // summarizeRules adds the results of the rules to the headline. If the search has tested only rules, it also removes
@@ -184,7 +184,7 @@ func (c *conclusion) summarizeRules() {
 	result.Budget = 0
 	result.Advice = nil
 	result.Coverage.Untested = nil
-	if result.Status == int(harness.StatusValid) || result.Rules.Count(reports.RuleViolated) > 0 {
+	if result.Status == int(harness.StatusValid) || result.Rules.Count(results.RuleViolated) > 0 {
 		result.Headline = result.Rules.String()
 	} else {
 		result.Headline += "; " + result.Rules.String()
@@ -222,9 +222,9 @@ func (s *search) estimateRules() {
 
 // noteRulesLeft lists the rules for which the budget was too short, so that they can be passed to "checker rules".
 func (c *conclusion) noteRulesLeft() {
-	left := lists.Filter(c.ledger.result.Rules, func(line reports.Rule) bool { return line.NotTried })
+	left := lists.Filter(c.ledger.result.Rules, func(line results.Rule) bool { return line.NotTried })
 	if len(left) > 0 {
-		names := lists.Join(left, " ", func(line reports.Rule) string { return line.Name })
+		names := lists.Join(left, " ", func(line results.Rule) string { return line.Name })
 		c.ledger.note("the budget was too short for %s: %s", words.Plural(len(left), "rule"), names)
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestRulesAreSelectedByNameOrTopic(t *testing.T) {
@@ -44,9 +44,9 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 		{Rule: "simple", InSituation: true, Symptom: "lost"},
 	} {
 		s.ledger.scriptFailures = append(s.ledger.scriptFailures, f)
-		failure := reports.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"}
+		failure := results.Failure{Rule: f.Rule, Tests: 1, Report: f.Rule + ".html"}
 		s.ledger.result.Failures = append(s.ledger.result.Failures, failure)
-		s.ledger.result.Rules = append(s.ledger.result.Rules, reports.Rule{Name: f.Rule})
+		s.ledger.result.Rules = append(s.ledger.result.Rules, results.Rule{Name: f.Rule})
 	}
 	s.conclusion().concludeRules()
 	var failures []string
@@ -57,9 +57,9 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 		t.Errorf("the failures and their numbers of tests are %q, want %q", failures, want)
 	}
 	blocked, outside, simple := s.ledger.result.Rules[0], s.ledger.result.Rules[1], s.ledger.result.Rules[2]
-	for _, line := range []reports.Rule{blocked, outside} {
-		if line.Result != reports.RuleNotReached {
-			t.Errorf("the result of %s is %q, want %q", line.Name, line.Result, reports.RuleNotReached)
+	for _, line := range []results.Rule{blocked, outside} {
+		if line.Result != results.RuleNotReached {
+			t.Errorf("the result of %s is %q, want %q", line.Name, line.Result, results.RuleNotReached)
 		}
 	}
 	if want := "simple"; blocked.BlockedBy != want {
@@ -71,8 +71,8 @@ func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
 	if want := "no snapshot"; !strings.Contains(outside.Why, want) {
 		t.Errorf("the reason of outside is %q, want %q in it", outside.Why, want)
 	}
-	if simple.Result != reports.RuleViolated {
-		t.Errorf("the result of simple is %q, want %q", simple.Result, reports.RuleViolated)
+	if simple.Result != results.RuleViolated {
+		t.Errorf("the result of simple is %q, want %q", simple.Result, results.RuleViolated)
 	}
 }
 
@@ -104,9 +104,9 @@ func TestFewReachedRulesAreUnknown(t *testing.T) {
 			s.subject.OnlyRules = rules.All
 			s.ledger.result.OnlyRules = true
 			s.ledger.tally.Add(tally.Passed, held)
-			s.ledger.result.Rules = append(slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, held),
-				reports.Rule{Result: reports.RuleNotReached}, reports.Rule{Result: reports.RuleNotApplicable},
-				reports.Rule{Result: reports.RuleNotReached, Lack: faultspec.SystemLacks})
+			s.ledger.result.Rules = append(slices.Repeat(results.Checklist{{Result: results.RuleHeld}}, held),
+				results.Rule{Result: results.RuleNotReached}, results.Rule{Result: results.RuleNotApplicable},
+				results.Rule{Result: results.RuleNotReached, Lack: faultspec.SystemLacks})
 			s.conclusion().concludeRules()
 			if got := s.ledger.tally.Verdict(); got.Status != want {
 				t.Errorf("with %d held the verdict is %+v, want %s", held, got, want)
@@ -125,9 +125,9 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 			s.subject.OnlyRules = rules.All
 			s.ledger.tally.Add(tally.Passed, 1)
 			s.ledger.tally.Heed(tally.Test{SetAside: []string{habit}})
-			s.ledger.result.Rules = reports.Checklist{{
+			s.ledger.result.Rules = results.Checklist{{
 				Name:   "log-is-repaired",
-				Result: reports.RuleNotApplicable,
+				Result: results.RuleNotApplicable,
 				Why:    why,
 				Lack:   faultspec.SystemLacks,
 			}}

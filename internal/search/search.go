@@ -31,6 +31,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
@@ -44,7 +45,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Options configure a search.
@@ -95,7 +95,7 @@ type Options struct {
 	// After says what the earlier searches of a series have tried. This search then begins with what has waited longest,
 	// and its result has the rotation for the next one. Without Collect, it stops only at a failure that is not
 	// among those reported. After is nil for a search that is not part of a series.
-	After *reports.Rotation
+	After *results.Rotation
 
 	// Out receives the progress. It may be nil.
 	Out io.Writer
@@ -105,7 +105,7 @@ type Options struct {
 	Progress func(tests, failures int)
 
 	// Interim gets the result so far, every few seconds and after each new failure, not concurrently. It may be nil.
-	Interim func(*reports.Exploration)
+	Interim func(*results.Exploration)
 
 	// onlyRules has the rules that [Rules] has selected. It is nil in a search with drawn tests.
 	onlyRules []rules.Rule
@@ -131,7 +131,7 @@ type search struct {
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
 // in <runs>/explore. An error means that the search could not begin, continue or be recorded. After a violation such an
 // error is only a note of the result, because the violation counts.
-func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
+func Run(ctx context.Context, o Options) (*results.Exploration, error) {
 	ctx, stopAgent := sharedagent.With(ctx)
 	defer stopAgent()
 	ctx, releaseFiles := build.PinFiles(ctx)
@@ -149,7 +149,7 @@ func Run(ctx context.Context, o Options) (*reports.Exploration, error) {
 var errOutdated = errors.New("the nodes do not start with everything for which the tests were drawn")
 
 // runOnce runs a search from its beginning to its saved result.
-func runOnce(ctx context.Context, o Options) (*reports.Exploration, error) {
+func runOnce(ctx context.Context, o Options) (*results.Exploration, error) {
 	s, err := openSearch(ctx, o)
 	if err != nil {
 		return nil, err
@@ -208,7 +208,7 @@ func (s *search) runTests(ctx context.Context) error {
 		source.NewSeedsOnly = s.options.NewSeedsOnly
 		source.BeginsUnchanged = s.options.After != nil && !s.options.NewSeedsOnly
 		// A night passes this symptom when it repeats a cluster that did not start.
-		source.TestsStart = s.options.After.HasReported(reports.Failure{Kind: recurrence.NoStart})
+		source.TestsStart = s.options.After.HasReported(results.Failure{Kind: recurrence.NoStart})
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
 		only := phase{continues: s.driver.isWanted, main: []turn{{source: source, isDue: always}}}
 		return s.driver.run(searching, budget, only)
@@ -242,7 +242,7 @@ func (s *search) runTests(ctx context.Context) error {
 }
 
 // finish concludes and saves a search. ended is the error that has ended its tests, or nil.
-func (s *search) finish(ctx context.Context, ended error) (*reports.Exploration, error) {
+func (s *search) finish(ctx context.Context, ended error) (*results.Exploration, error) {
 	if err := s.ledger.tally.Absorb(&s.ledger.result, ended); err != nil {
 		// The directory has no result, so it is removed. If that fails, err is still the error that matters.
 		_ = os.RemoveAll(s.ledger.result.Dir)
@@ -389,7 +389,7 @@ func openSearch(ctx context.Context, o Options) (s *search, err error) {
 
 // beginResult fills in the part of the result that is known before the first test, and creates its directory.
 func (s *search) beginResult(ctx context.Context) (err error) {
-	s.ledger.result = reports.Exploration{
+	s.ledger.result = results.Exploration{
 		Name:        s.subject.Plan.Name,
 		System:      s.subject.Described.Name,
 		Started:     s.subject.Started,

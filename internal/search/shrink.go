@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/shrink"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
@@ -32,7 +34,7 @@ type shrinker struct {
 	budget   time.Duration
 	parallel int
 	// after has the failures that an earlier search of the series has shrunk. It may be nil.
-	after *reports.Rotation
+	after *results.Rotation
 }
 
 // shrinkConfidence is lower than the default of "checker shrink", since a search has little time for many cases.
@@ -64,7 +66,7 @@ func (s *shrinker) shrinkAll(ctx context.Context) {
 }
 
 // shrinkAndCompare shrinks one failure, and uses the rest of budget for tests to compare it with.
-func (s *shrinker) shrinkAndCompare(ctx context.Context, f *reports.Failure, budget time.Duration) {
+func (s *shrinker) shrinkAndCompare(ctx context.Context, f *results.Failure, budget time.Duration) {
 	s.ledger.say("repeating and shrinking for up to %s: %s", inSeconds(budget), f.Title)
 	options := shrink.Options{
 		Confidence: shrinkConfidence,
@@ -118,22 +120,22 @@ const seeTroubleshooting = "; see " + reports.Troubleshooting
 
 // replaceWithSmallest replaces the run of a failure by the smallest one that fails. It returns a text that says how the
 // repetitions went, which is empty if ctx ended before they had a result.
-func (s *shrinker) replaceWithSmallest(ctx context.Context, f *reports.Failure, options shrink.Options) string {
+func (s *shrinker) replaceWithSmallest(ctx context.Context, f *results.Failure, options shrink.Options) string {
 	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.ledger.line})
 	if smallest == nil && ctx.Err() != nil {
 		return ""
 	}
 	if errors.Is(err, shrink.ErrNotAgain) {
-		return reports.Lines(err.Error()) + seeTroubleshooting
+		return mask.Lines(err.Error()) + seeTroubleshooting
 	}
 	if smallest == nil {
-		return reports.Lines(err.Error())
+		return mask.Lines(err.Error())
 	}
 	if smallest.Otherwise != "" {
-		return "it failed again only in another way, so it was not made smaller: " + reports.Lines(smallest.Otherwise)
+		return "it failed again only in another way, so it was not made smaller: " + mask.Lines(smallest.Otherwise)
 	}
 	if err := redescribe(f, harness.Directory(filepath.Dir(smallest.Report))); err != nil {
-		return reports.Lines(err.Error())
+		return mask.Lines(err.Error())
 	}
 	f.Before = smallest.Before.String()
 	f.Shrunk = smallest.After.String()
@@ -148,7 +150,7 @@ func (s *shrinker) replaceWithSmallest(ctx context.Context, f *reports.Failure, 
 }
 
 // redescribe writes the reports of a run again, and makes it the one that shows a failure.
-func redescribe(f *reports.Failure, dir harness.Directory) error {
+func redescribe(f *results.Failure, dir harness.Directory) error {
 	judgement, run, err := harness.Redraw(dir)
 	if err != nil {
 		return err

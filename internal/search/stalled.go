@@ -8,11 +8,11 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -134,7 +134,7 @@ func (l *ledger) reportStuck(o *trial.Outcome) {
 	l.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
 	l.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
 	l.tally.Add(tally.Undecided, 1)
-	tally.CollectUndecided(&l.result, reports.Undecided{
+	tally.CollectUndecided(&l.result, results.Undecided{
 		Reason:  "still stuck",
 		Tests:   1,
 		Example: name,

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A fakeSource proposes a limited number of tests. For each one it appends its name to order.
@@ -41,7 +41,7 @@ func (f *fakeSource) Observe(*trial.Outcome) sources.Use {
 	return sources.Discard
 }
 
-func (f *fakeSource) Report(*reports.Exploration) { f.reported++ }
+func (f *fakeSource) Report(*results.Exploration) { f.reported++ }
 
 // withoutCluster changes the driver of s so that it needs no cluster, and returns it. Each test ends at once, and its
 // source observes the outcome.

@@ -17,12 +17,12 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -226,7 +226,7 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 	}
 	code := result.Coverage.Code
 	if len(code) != 1 || code[0].Ran == 0 || code[0].Ran == code[0].Statements ||
-		slices.ContainsFunc(code[0].NeverRan, func(f reports.UnusedFunction) bool { return f.Name == "main" }) {
+		slices.ContainsFunc(code[0].NeverRan, func(f results.UnusedFunction) bool { return f.Name == "main" }) {
 		t.Errorf("the coverage of its code: %+v", code)
 	}
 }

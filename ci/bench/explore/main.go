@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func main() {
@@ -55,13 +55,13 @@ func compare(ctx context.Context, oldChecker, newChecker string, flags []string)
 }
 
 // explore runs a search. It must be valid, because a violation would end it early.
-func explore(ctx context.Context, checker string, flags []string) (*reports.Exploration, error) {
+func explore(ctx context.Context, checker string, flags []string) (*results.Exploration, error) {
 	command := exec.CommandContext(ctx, checker, append([]string{"explore", "--json", "--seed", "1"}, flags...)...)
 	output, err := command.Output()
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", command, err)
 	}
-	var result reports.Exploration
+	var result results.Exploration
 	if err := json.Unmarshal(output, &result); err != nil {
 		return nil, fmt.Errorf("read the result of %s: %w", checker, err)
 	}

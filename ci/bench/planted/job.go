@@ -11,7 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // A nightlyJob is the job that checker init generates for GitLab. As on a runner, each night gets a fresh checkout, and
@@ -60,7 +60,7 @@ func (j *nightlyJob) generate(ctx context.Context) error {
 
 // run runs one night, and keeps its checkout and its output in dir. It needs a seed, because the default depends
 // only on the date.
-func (j *nightlyJob) run(ctx context.Context, dir string, seed int) (*reports.Night, error) {
+func (j *nightlyJob) run(ctx context.Context, dir string, seed int) (*results.Night, error) {
 	checkout := filepath.Join(dir, "raft")
 	if _, err := git(ctx, j.repository, "clone", ".", checkout); err != nil {
 		return nil, err
@@ -78,6 +78,6 @@ func (j *nightlyJob) run(ctx context.Context, dir string, seed int) (*reports.Ni
 	if err != nil {
 		return nil, err
 	}
-	night := new(reports.Night)
+	night := new(results.Night)
 	return night, json.Unmarshal(output, night)
 }

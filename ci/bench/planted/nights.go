@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 const (
@@ -117,7 +117,7 @@ func commitDue(ctx context.Context, dir string, lives []*life, night int) (err e
 
 // noteFailure adds a failure of the latest night to the life of its bug, which only its commit identifies. starts has
 // the beginning of each night so far.
-func noteFailure(lives []*life, f *reports.NightFailure, starts []time.Time) error {
+func noteFailure(lives []*life, f *results.NightFailure, starts []time.Time) error {
 	night := len(starts)
 	if f.Culprit == "" {
 		return nil
@@ -129,7 +129,7 @@ func noteFailure(lives []*life, f *reports.NightFailure, starts []time.Time) err
 	l := lives[i]
 	l.found = cmp.Or(l.found, 1+slices.IndexFunc(starts, f.Since.Equal))
 	l.traced = cmp.Or(l.traced, night)
-	if f.State != reports.FailureGone {
+	if f.State != results.FailureGone {
 		return nil
 	}
 	l.gone = night

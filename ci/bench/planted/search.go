@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // These exit statuses of the checker are verdicts. Any other status means that it could not test the system.
@@ -53,7 +53,7 @@ func (s search) measure(ctx context.Context, flags ...string) (measurement, erro
 	if err != nil {
 		return measurement{}, err
 	}
-	var exploration reports.Exploration
+	var exploration results.Exploration
 	if err := json.Unmarshal(output, &exploration); err != nil {
 		return measurement{}, fmt.Errorf("read the result of the search: %w", err)
 	}
@@ -76,7 +76,7 @@ func (s search) measure(ctx context.Context, flags ...string) (measurement, erro
 }
 
 // failsWithoutBug reports whether the test of a failure has a violation with the unchanged release.
-func (s search) failsWithoutBug(ctx context.Context, name string, failure reports.Failure) (bool, error) {
+func (s search) failsWithoutBug(ctx context.Context, name string, failure results.Failure) (bool, error) {
 	if s.isReal {
 		// The reference node has no known bug.
 		return false, nil

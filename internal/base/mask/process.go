@@ -11,10 +11,14 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Text masks any text.
 func Text(text string) string { return new(Mask).Text(text) }
+
+// Lines makes text of a run safe to print on a terminal. It keeps the line ends, and masks obvious secrets.
+func Lines(text string) string { return words.Printable(Text(words.Uncoloured(text))) }
 
 // Record returns a copy of a result in which every text is masked. See [secrets.RewriteTexts].
 func Record[T any](result T) T { return secrets.RewriteTexts(result, Text) }

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxEarlierVariants is far more than any bisection runs on one commit, so a larger count comes from a damaged file.
@@ -25,7 +25,7 @@ type Background struct {
 	Followed recurrence.Identity `json:"followed,omitzero"`
 	// Variants has the [Result].Variants of an earlier bisection of the same test, which has followed the same way of
 	// failing. A rare bug needs more variants than a short night can run, so the next one adds to them.
-	Variants map[string]reports.VariantCounts `json:"variants,omitempty"`
+	Variants map[string]results.VariantCounts `json:"variants,omitempty"`
 }
 
 // Save gives the background to all later bisections of a run.
@@ -39,7 +39,7 @@ func loadBackground(run harness.Directory) (b Background, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return b, nil
 	}
-	maps.DeleteFunc(b.Variants, func(_ string, c reports.VariantCounts) bool {
+	maps.DeleteFunc(b.Variants, func(_ string, c results.VariantCounts) bool {
 		counts := []int{c.Failed, c.Passed, c.Inconclusive - c.Similar, c.Similar}
 		return slices.Min(counts) < 0 || slices.Max(counts) > maxEarlierVariants
 	})

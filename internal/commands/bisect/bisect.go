@@ -23,9 +23,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // DefaultBudget is the budget of [Options] that have none.
@@ -75,15 +75,15 @@ type Result struct {
 	BadFailures int `json:"badFailures,omitempty"`
 	GoodPasses  int `json:"goodPasses,omitempty"`
 	// Followed is the way in which a variant had to fail to count.
-	Followed reports.Symptom `json:"followed,omitzero"`
+	Followed results.Symptom `json:"followed,omitzero"`
 	// Further has the other mechanisms with which the guilty commit has failed. It is empty if a parent has failed in a
 	// similar way, because they may then come from an older bug.
-	Further []reports.Symptom `json:"further,omitempty"`
+	Further []results.Symptom `json:"further,omitempty"`
 	// WasAbsent is true if some commit has had enough variants to show that it does not fail in that way.
 	WasAbsent bool `json:"wasAbsent,omitempty"`
 	// Variants counts the variants of each commit that was tested with the system file of the run, including those of
 	// the run's [Background].
-	Variants map[string]reports.VariantCounts `json:"variants,omitempty" mask:"-"`
+	Variants map[string]results.VariantCounts `json:"variants,omitempty" mask:"-"`
 }
 
 // String returns the evidence and the notes as one sentence, after the guilty commit if there is one.

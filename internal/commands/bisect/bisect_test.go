@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestABackgroundIsReadWithoutItsImpossibleCounts(t *testing.T) {
@@ -19,13 +19,13 @@ func TestABackgroundIsReadWithoutItsImpossibleCounts(t *testing.T) {
 	saved := Background{
 		Symptoms: []recurrence.Identity{{Kind: "invariant-I14"}},
 		Followed: recurrence.Identity{Kind: "invariant-I14"},
-		Variants: map[string]reports.VariantCounts{"a": {Failed: 2, Passed: 90}, "b": {Passed: -1}, "c": {Failed: 1 << 30}},
+		Variants: map[string]results.VariantCounts{"a": {Failed: 2, Passed: 90}, "b": {Passed: -1}, "c": {Failed: 1 << 30}},
 	}
 	if err := saved.Save(run); err != nil {
 		t.Fatal(err)
 	}
 	want := saved
-	want.Variants = map[string]reports.VariantCounts{"a": saved.Variants["a"]}
+	want.Variants = map[string]results.VariantCounts{"a": saved.Variants["a"]}
 	if got, err := loadBackground(run); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v (%v), want %+v", got, err, want)
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -95,12 +95,12 @@ func (s *search) runAfter(ctx context.Context, background Background) *Result {
 		s.tallyOf(commit).addEarlier(counts)
 	}
 	result := s.run(ctx)
-	result.Followed = reports.Symptom(s.followed.Identity)
-	result.Variants = make(map[string]reports.VariantCounts)
+	result.Followed = results.Symptom(s.followed.Identity)
+	result.Variants = make(map[string]results.VariantCounts)
 	for commit, t := range s.tallies {
 		// The reason for skipping a commit may be gone by the next bisection.
 		if t.Decided()+t.Similar > 0 && t.skipped == "" {
-			result.Variants[commit] = reports.VariantCounts(t.exactCounts())
+			result.Variants[commit] = results.VariantCounts(t.exactCounts())
 		}
 	}
 	if len(earlier) > 0 && result.Outcome == Found {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A behaviour is how the variants of a commit end.
@@ -52,7 +52,7 @@ func play(h *history, seed uint64, of func(n int) behaviour) *Result {
 
 // playAfter is like play, but continues earlier bisections with another budget.
 func playAfter(
-	earlier map[string]reports.VariantCounts, budget time.Duration, h *history, seed uint64, of func(n int) behaviour,
+	earlier map[string]results.VariantCounts, budget time.Duration, h *history, seed uint64, of func(n int) behaviour,
 ) *Result {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A target is the one way of failing that a bisection follows. Two bugs can lose a write in the same test, so the kind
@@ -48,7 +48,7 @@ type tally struct {
 	// exact counts the failed variants that match it.
 	exact int
 	// similarWays has one similar failure for each of their mechanisms.
-	similarWays []reports.Symptom
+	similarWays []results.Symptom
 	// wasDemanded is true if the commit has had further variants in order to show the followed way.
 	wasDemanded bool
 	// example says how the last inconclusive variant has ended.
@@ -78,8 +78,8 @@ func (t *tally) addVariant(answer recurrence.Answer, way recurrence.Identity) (i
 		t.exact++
 		return false
 	}
-	if way.Mechanism != "" && !slices.Contains(t.similarWays, reports.Symptom(way)) {
-		t.similarWays = append(t.similarWays, reports.Symptom(way))
+	if way.Mechanism != "" && !slices.Contains(t.similarWays, results.Symptom(way)) {
+		t.similarWays = append(t.similarWays, results.Symptom(way))
 	}
 	if !t.followed.isLenient {
 		t.narrow()
@@ -102,7 +102,7 @@ func (t *tally) exactCounts() recurrence.Counts {
 }
 
 // addEarlier begins a tally of a lenient search with the exact counts of earlier bisections.
-func (t *tally) addEarlier(c reports.VariantCounts) {
+func (t *tally) addEarlier(c results.VariantCounts) {
 	t.exact = c.Failed
 	t.Counts = recurrence.Counts{Failed: c.Failed + c.Similar, Passed: c.Passed, Inconclusive: c.Inconclusive - c.Similar}
 	t.example = "in an earlier bisection"

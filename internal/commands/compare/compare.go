@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -45,14 +46,14 @@ type comparer struct {
 	out io.Writer
 	// plans has a plan for each system, in the order of result.Systems.
 	plans  []harness.Plan
-	result *reports.Comparison
+	result *results.Comparison
 	// measured has the results of the runs that count for the measurements of each system.
 	measured [][][]checkers.Result
 	worst    harness.Status
 }
 
 // Run performs all tests, one system at a time. It returns the comparison and the worst status.
-func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, harness.Status, error) {
+func Run(ctx context.Context, o Options, out io.Writer) (*results.Comparison, harness.Status, error) {
 	plans, err := o.Plans()
 	if err != nil {
 		return nil, harness.StatusUsage, err
@@ -60,12 +61,12 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 	seed := cmp.Or(o.Plan.Seed, harness.NewSeed())
 	c := &comparer{
 		Options: o, out: out, plans: plans, measured: make([][][]checkers.Result, len(plans)), worst: harness.StatusValid,
-		result: &reports.Comparison{
+		result: &results.Comparison{
 			Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads(), Started: time.Now().UTC(),
 		},
 	}
 	for i, name := range shortNames(plans) {
-		c.result.Systems = append(c.result.Systems, reports.Compared{
+		c.result.Systems = append(c.result.Systems, results.Compared{
 			System: o.Systems[i], Name: name, Settings: settingsOf(plans[i]), Unsupported: make(map[string]string),
 		})
 	}
@@ -75,7 +76,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (*reports.Comparison, ha
 	for i := range c.result.Systems {
 		c.result.Systems[i].Measures = rundir.Measure(c.measured[i]...)
 	}
-	c.result.Table = c.result.Rows()
+	c.result.Table = reports.ComparisonRows(c.result)
 	return c.result, c.worst, nil
 }
 
@@ -172,7 +173,7 @@ func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harne
 		return "", err
 	}
 	c.worst = c.worst.Worse(judgement.Status)
-	run := reports.ComparedRun{
+	run := results.ComparedRun{
 		Seed: plan.Seed, Workload: plan.Workload, Verdict: judgement.Verdict, Title: judgement.Title,
 		Headline: judgement.Headline, Dir: report.Dir,
 	}
@@ -229,12 +230,12 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 	result, err := search.Rules(ctx, options, c.ruleNames())
 	if err != nil {
 		system.Obstacle = err.Error()
-		system.Checklist = &reports.ComparedChecklist{Verdict: harness.StatusFailed.String(), Headline: err.Error()}
+		system.Checklist = &results.ComparedChecklist{Verdict: harness.StatusFailed.String(), Headline: err.Error()}
 		c.worst = c.worst.Worse(harness.StatusFailed)
 		return
 	}
 	c.worst = c.worst.Worse(harness.Status(result.Status))
-	system.Checklist = &reports.ComparedChecklist{
+	system.Checklist = &results.ComparedChecklist{
 		Verdict: result.Verdict, Headline: result.Headline, Page: result.Page(), Rules: result.Rules,
 	}
 	if result.Calibration == nil {

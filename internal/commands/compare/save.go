@@ -7,12 +7,13 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // Save writes comparison.json, comparison.html and summary.md to a new directory, and returns the path of the page.
-func Save(runs string, c *reports.Comparison) (string, error) {
+func Save(runs string, c *results.Comparison) (string, error) {
 	dir, err := rundir.NewTimeDirectory(runs, "comparison", time.Now())
 	if err != nil {
 		return "", err

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
@@ -26,16 +27,16 @@ import (
 // Exploration joins the results of checker explore --json, and writes its files. Of each kind of failure, and of each
 // reason for undecided tests, it keeps the runs of the first worker that has one. After a violation, an error is only a
 // note.
-func (r *Results) Exploration(changed *changes.Set, interrupted bool) (*reports.Exploration, error) {
-	all := &reports.Exploration{Started: time.Now(), Notes: r.lost}
+func (r *Results) Exploration(changed *changes.Set, interrupted bool) (*results.Exploration, error) {
+	all := &results.Exploration{Started: time.Now(), Notes: r.lost}
 	var sum tally.Tally
 	for _, why := range r.lost {
 		sum.Obstruct(harness.StatusUnknown, why)
 	}
 	var problems []error
-	var covered []reports.Coverage
+	var covered []results.Coverage
 	for _, p := range r.parts {
-		var one reports.Exploration
+		var one results.Exploration
 		if err := json.Unmarshal(p.Output, &one); err != nil {
 			problems = append(problems, fmt.Errorf("read the result of a worker: %w", err))
 			continue
@@ -51,7 +52,7 @@ func (r *Results) Exploration(changed *changes.Set, interrupted bool) (*reports.
 	if interrupted {
 		sum.Interrupt()
 	}
-	slices.SortStableFunc(all.Failures, func(a, b reports.Failure) int { return cmp.Compare(a.After, b.After) })
+	slices.SortStableFunc(all.Failures, func(a, b results.Failure) int { return cmp.Compare(a.After, b.After) })
 	if len(all.Failures) > 0 {
 		all.Advice = nil
 		all.Latest = all.Failures[0].Run.Dir
@@ -63,7 +64,7 @@ func (r *Results) Exploration(changed *changes.Set, interrupted bool) (*reports.
 }
 
 // addPart adds the result of one worker.
-func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part, one reports.Exploration) error {
+func (r *Results) addPart(all *results.Exploration, sum *tally.Tally, p *part, one results.Exploration) error {
 	one = secrets.Rewrite(one, p.local)
 	one.Obstacle.Reason = "Part " + one.Shard + ": " + one.Obstacle.Reason
 	r.adoptKnown(p, &one)
@@ -85,7 +86,7 @@ func (r *Results) addPart(all *reports.Exploration, sum *tally.Tally, p *part, o
 }
 
 // adoptKnown copies the run that a worker has kept for each known finding. A count is right without its run.
-func (r *Results) adoptKnown(p *part, one *reports.Exploration) {
+func (r *Results) adoptKnown(p *part, one *results.Exploration) {
 	for i, count := range one.Known {
 		one.Known[i].Report = ""
 		run, err := r.adopt(p, path.Dir(count.Report))
@@ -96,7 +97,7 @@ func (r *Results) adoptKnown(p *part, one *reports.Exploration) {
 }
 
 // addExploration adds the numbers and the remarks of one worker.
-func addExploration(all, one *reports.Exploration) {
+func addExploration(all, one *results.Exploration) {
 	if all.Name == "" { // all workers have the same, and begin at about the same time
 		all.Name = one.Name
 		all.System = one.System
@@ -120,7 +121,7 @@ func addExploration(all, one *reports.Exploration) {
 }
 
 // addRuns adds the failures and the undecided tests of one worker, and copies the runs of those that are new.
-func (r *Results) addRuns(all, one *reports.Exploration, p *part) error {
+func (r *Results) addRuns(all, one *results.Exploration, p *part) error {
 	var uncopied error
 	for _, f := range one.Failures {
 		added := tally.CollectFailure(all, f)
@@ -129,7 +130,7 @@ func (r *Results) addRuns(all, one *reports.Exploration, p *part) error {
 		}
 		if err := r.adoptFailure(p, added); err != nil { // the violation counts without its run
 			uncopied = err
-			added.Run = new(reports.Run)
+			added.Run = new(results.Run)
 			added.First, added.Report = "", ""
 		}
 	}
@@ -159,7 +160,7 @@ func (r *Results) addRuns(all, one *reports.Exploration, p *part) error {
 }
 
 // adoptFailure copies the first and the smallest run of a failure, and lets the failure name the copies.
-func (r *Results) adoptFailure(p *part, f *reports.Failure) error {
+func (r *Results) adoptFailure(p *part, f *results.Failure) error {
 	smallest, err := r.adopt(p, path.Dir(f.Report))
 	if err != nil {
 		return err
@@ -173,7 +174,7 @@ func (r *Results) adoptFailure(p *part, f *reports.Failure) error {
 	if err != nil {
 		return err
 	}
-	f.Run = smallest
+	f.Run = &smallest.Run
 	f.Report = dir.Report()
 	f.First = harness.Directory(first.Dir).Report()
 	f.Command = smallest.Command

@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // indexKey is both a label and an annotation of the pods of an Indexed Job.
@@ -220,12 +220,12 @@ func (r *run) progressLine() string {
 	line := fmt.Sprintf("%s: %d of %s running, %d ended; %s, %s", time.Since(r.began).Truncate(time.Second), running,
 		words.Plural(len(r.workers), "worker"), ended, words.Plural(done, r.Unit), words.Plural(findings, "finding"))
 	if problem := cmp.Or(problem, r.problem); problem != "" {
-		line += "; " + words.OneLine(reports.Lines(problem))
+		line += "; " + words.OneLine(mask.Lines(problem))
 	}
 	return line
 }
 
 // say prints a permanent line.
 func (r *run) say(format string, args ...any) {
-	r.line.Say(reports.Lines(fmt.Sprintf(format, args...)))
+	r.line.Say(mask.Lines(fmt.Sprintf(format, args...)))
 }

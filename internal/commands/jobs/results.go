@@ -17,9 +17,11 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/reports"
@@ -72,7 +74,7 @@ func (r *run) results() *Results {
 			results.parts = append(results.parts, w.part)
 			continue
 		}
-		results.lost = append(results.lost, reports.Lines(fmt.Sprintf("worker %d has no result: %s", i+1, w.problem)))
+		results.lost = append(results.lost, mask.Lines(fmt.Sprintf("worker %d has no result: %s", i+1, w.problem)))
 	}
 	return results
 }
@@ -80,18 +82,18 @@ func (r *run) results() *Results {
 // Sweep joins the results of checker simulate --json.
 func (r *Results) Sweep() (*harness.SweepResult, error) {
 	all := &harness.SweepResult{Judged: make(map[harness.Status]uint64), Lost: r.lost}
-	var covered []reports.Coverage
+	var covered []results.Coverage
 	for _, p := range r.parts {
 		var one harness.SweepResult
 		if err := json.Unmarshal(p.Output, &one); err != nil {
 			all.Error = "read the result of a worker: " + err.Error() // the findings of the others count
 			continue
 		}
-		all.Error = cmp.Or(all.Error, reports.Lines(one.Error))
+		all.Error = cmp.Or(all.Error, mask.Lines(one.Error))
 		for status, seeds := range one.Judged {
 			all.Judged[status] += seeds
 		}
-		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, reports.Lines)...)
+		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, mask.Lines)...)
 		all.Virtual += one.Virtual
 		all.Replaced += one.Replaced
 		all.Scripts += one.Scripts
@@ -109,7 +111,7 @@ func (r *Results) Sweep() (*harness.SweepResult, error) {
 func IsFinding(f harness.Finding) bool { return f.Status != harness.StatusUnknown }
 
 // Night joins the results of checker nightly, as checker nightly merge does. The command repeats the whole of it.
-func (r *Results) Night(command string) (*reports.Night, string, error) {
+func (r *Results) Night(command string) (*results.Night, string, error) {
 	notes := r.lost
 	for _, p := range r.parts {
 		if err := p.amendNights(command, notes); err != nil {
@@ -123,7 +125,7 @@ func (r *Results) Night(command string) (*reports.Night, string, error) {
 	}
 	var drawing errgroup.Group
 	drawing.SetLimit(runtime.GOMAXPROCS(0))
-	for path := range lists.Set(lists.Map(night.Made, func(m reports.Made) string { return m.Path })) {
+	for path := range lists.Set(lists.Map(night.Made, func(m results.Made) string { return m.Path })) {
 		run := harness.Directory(filepath.Join(r.runs, path))
 		if !filepath.IsLocal(path) || !files.Exists(run.Verdict()) || !files.Exists(run.History()) {
 			continue
@@ -141,7 +143,7 @@ func (p *part) amendNights(command string, notes []string) error {
 	records, _ := fs.Glob(os.DirFS(p.dir), "nightly/*/nightly.json") // the pattern is valid
 	for _, record := range records {
 		path := filepath.Join(p.dir, record)
-		var night reports.Night
+		var night results.Night
 		if err := readJSON(path, &night); err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func treeWith(t *testing.T, texts map[string]string) string {
@@ -119,7 +120,7 @@ func TestALabEndsWithItsVerdictAndEachDistinctFailure(t *testing.T) {
 		for line := range strings.Lines(output.String() + "--- FAIL: TestCapsizeRules\n") {
 			w.read(line)
 		}
-		err := w.sum.conclude(c.incomplete).WriteText(&text, false)
+		err := reports.WriteSearchText(&text, w.sum.conclude(c.incomplete), false)
 		for _, want := range c.want {
 			if err != nil || !strings.Contains(text.String(), want) || strings.Contains(text.String(), "FAIL") {
 				t.Errorf("%s: want %q (%v) in\n%s", name, want, err, &text)
@@ -178,7 +179,7 @@ func FuzzTheOutputOfGoTest(f *testing.F) {
 		var text bytes.Buffer
 		w := &watcher{out: &text, sum: newSum(&Lab{})}
 		w.read(line)
-		if err := w.sum.conclude("").WriteText(&text, false); err != nil {
+		if err := reports.WriteSearchText(&text, w.sum.conclude(""), false); err != nil {
 			t.Error(err)
 		}
 	})

@@ -15,9 +15,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -33,7 +33,7 @@ const (
 //
 // It returns the sum of Capsize's tests, whose page it has written. If none of them has run, as when the flags select
 // the course's own tests, it prints the output of go test instead, and returns nil and the status of that command.
-func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*reports.Exploration, rundir.Status, error) {
+func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*results.Exploration, rundir.Status, error) {
 	command, err := l.testCommand(flags)
 	if err != nil {
 		return nil, rundir.StatusFailed, err
@@ -156,7 +156,7 @@ func (w *watcher) release() {
 }
 
 // finish returns the result of a go test that has ended by itself.
-func (w *watcher) finish(hasFailed bool) (*reports.Exploration, rundir.Status, error) {
+func (w *watcher) finish(hasFailed bool) (*results.Exploration, rundir.Status, error) {
 	switch {
 	case w.sum.isEmpty() && hasFailed:
 		w.release()
@@ -172,7 +172,7 @@ func (w *watcher) finish(hasFailed bool) (*reports.Exploration, rundir.Status, e
 }
 
 // conclude returns the sum. If the tests are incomplete, a reason says why, and the verdict is then at best unknown.
-func (w *watcher) conclude(incomplete string) (*reports.Exploration, rundir.Status, error) {
+func (w *watcher) conclude(incomplete string) (*results.Exploration, rundir.Status, error) {
 	result := w.sum.conclude(incomplete)
 	return result, rundir.Status(result.Status), save(result)
 }

@@ -10,20 +10,21 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // sum adds up the results of the tests of a lab.
 type sum struct {
 	lab    *Lab
-	result reports.Exploration
+	result results.Exploration
 	count  checklist.Count
 	// signatures has the signature of each failure in result.
 	signatures []string
@@ -33,13 +34,13 @@ type sum struct {
 }
 
 func newSum(l *Lab) *sum {
-	return &sum{lab: l, result: reports.Exploration{Name: "lab", System: l.dir, Seed: 1, Started: time.Now()}}
+	return &sum{lab: l, result: results.Exploration{Name: "lab", System: l.dir, Seed: 1, Started: time.Now()}}
 }
 
 func (s *sum) isEmpty() bool { return s.results == 0 }
 
 // add counts a result. If that has a failure of a new kind, it returns the failure.
-func (s *sum) add(r subtests.Result) (found *reports.Failure) {
+func (s *sum) add(r subtests.Result) (found *results.Failure) {
 	s.results++
 	e := &s.result
 	e.Tests += r.Tests
@@ -78,23 +79,23 @@ func (s *sum) heed(v tally.Verdict) {
 	}
 }
 
-func lineOf(rule rules.Rule, r subtests.Result, report string) reports.Rule {
-	line := reports.Rule{
+func lineOf(rule rules.Rule, r subtests.Result, report string) results.Rule {
+	line := results.Rule{
 		Name: rule.Name, Topic: rule.Topic, Section: rule.Section, Statement: rule.Statement, Situation: rule.Situation,
-		Result: reports.RuleResult(r.Line.Result), Why: r.Line.Why, Evidence: r.Evidence, Report: report,
+		Result: results.RuleResult(r.Line.Result), Why: r.Line.Why, Evidence: r.Evidence, Report: report,
 	}
 	if r.Line.Result == checklist.Held {
-		line.Observed = reports.SituationConfirmed
+		line.Observed = results.SituationConfirmed
 		if r.Line.Why != "" {
-			line.Observed = reports.SituationUnobserved
+			line.Observed = results.SituationUnobserved
 		}
 	}
 	return line
 }
 
 // describe returns the first failure of a kind.
-func (s *sum) describe(r subtests.Result) reports.Failure {
-	f := reports.Failure{
+func (s *sum) describe(r subtests.Result) results.Failure {
+	f := results.Failure{
 		Checker: "go test", Title: r.Failure.Title, Hint: r.Failure.Excerpt, Rule: r.Rule, Repeated: r.Failure.Again,
 		After: time.Since(s.result.Started), Report: r.Failure.Output, Command: r.Failure.Repeat,
 	}
@@ -109,7 +110,7 @@ func (s *sum) describe(r subtests.Result) reports.Failure {
 }
 
 // explain adds what the run directory of a failure says.
-func (s *sum) explain(f *reports.Failure, dir rundir.Directory) {
+func (s *sum) explain(f *results.Failure, dir rundir.Directory) {
 	f.Report = dir.Report()
 	stacks := filepath.Join(string(dir), subtests.StacksFile)
 	text, _ := os.ReadFile(stacks) // Only a run in which a node did not answer has stacks.
@@ -122,14 +123,15 @@ func (s *sum) explain(f *reports.Failure, dir rundir.Directory) {
 	if runErr != nil || err != nil {
 		return // The title and the report still describe the failure.
 	}
-	f.Run = publish.Report(run, judgement)
-	cause := f.Run.Cause()
+	report := publish.Report(run, judgement)
+	cause := report.Cause()
+	f.Run = &report.Run
 	f.Kind = judgement.Kind
 	f.Checker = cmp.Or(cause.Checker, f.Checker)
 	f.Title = cmp.Or(f.Run.Title, f.Title)
-	f.Headline = reports.Lines(judgement.Headline)
+	f.Headline = mask.Lines(judgement.Headline)
 	f.LookAt = cause.Advice()
-	f.LikelyCause = reports.Lines(cause.Text)
+	f.LikelyCause = mask.Lines(cause.Text)
 }
 
 // progress says how far the tests have come.
@@ -164,7 +166,7 @@ func (s *sum) verdict() tally.Verdict {
 }
 
 // conclude returns the result for people. If the tests are incomplete, a reason says why.
-func (s *sum) conclude(incomplete string) *reports.Exploration {
+func (s *sum) conclude(incomplete string) *results.Exploration {
 	verdict := s.verdict()
 	e := &s.result
 	if incomplete != "" {
@@ -190,7 +192,7 @@ func (s *sum) conclude(incomplete string) *reports.Exploration {
 }
 
 // save writes the page of a result beside the runs of its failures.
-func save(e *reports.Exploration) (err error) {
+func save(e *results.Exploration) (err error) {
 	e.Dir, err = rundir.NewTimeDirectory(subtests.RunsDirectory(), e.Name, e.Started)
 	if err != nil {
 		return err

@@ -74,7 +74,7 @@ func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 			if len(search.Failures) == 0 {
 				t.Skip("not found, which counts as a wrong report: " + search.Headline)
 			}
-			if isRight(t, search.Failures[0].Run, eventOfMutant[name]) {
+			if isRight(t, reports.RunOf(search.Failures[0].Run), eventOfMutant[name]) {
 				right++
 			}
 		})

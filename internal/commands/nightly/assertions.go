@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // addAssertions records which assertions for Antithesis a run reached. It must be called before the cleaner can trim
 // the run. An unreadable output is reported by the run itself.
-func (j *job) addAssertions(ctx context.Context, run *reports.NightRun) {
+func (j *job) addAssertions(ctx context.Context, run *results.NightRun) {
 	if run.Path == "" {
 		return
 	}
@@ -24,7 +24,7 @@ func (j *job) addAssertions(ctx context.Context, run *reports.NightRun) {
 	defer j.mu.Unlock()
 	for _, a := range all {
 		if a.MustHit {
-			addAssertion(j.record, reports.NightAssertion{
+			addAssertion(j.record, results.NightAssertion{
 				System: system, Type: a.Type, Message: a.Message, Place: a.Place, Reached: a.Reached,
 			})
 		}
@@ -32,8 +32,8 @@ func (j *job) addAssertions(ctx context.Context, run *reports.NightRun) {
 }
 
 // addAssertion adds an assertion, or what another run adds to it.
-func addAssertion(n *reports.Night, a reports.NightAssertion) {
-	same := func(b reports.NightAssertion) bool {
+func addAssertion(n *results.Night, a results.NightAssertion) {
+	same := func(b results.NightAssertion) bool {
 		return b.System == a.System && b.Type == a.Type && b.Message == a.Message
 	}
 	if i := slices.IndexFunc(n.Assertions, same); i >= 0 {

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAssertionsThatNoRunReachedAreListed(t *testing.T) {
@@ -22,7 +22,7 @@ func TestAssertionsThatNoRunReachedAreListed(t *testing.T) {
 		w := newWorld(t, always("valid"))
 		_, dir := w.night(t.Context(), "tests: [{systems: [raftnode], faults: [none], repetitions: 2}]\n", func(o *Options) {
 			run, first := o.Run, true
-			o.Run = func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+			o.Run = func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
 				result, err := run(ctx, plan)
 				made := harness.Directory(filepath.Join(plan.Runs, result.Path))
 				output := assertion("never", "false") + assertion("once", "false")

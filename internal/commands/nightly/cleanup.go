@@ -18,8 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/commands/store"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // cleaner limits the disk space of nightly runs. It only touches runs that a nightly run recorded
@@ -61,7 +61,7 @@ func newCleaner(root string, keep Keep, nights []storedNight, out io.Writer) *cl
 func (k *cleaner) add(night storedNight) {
 	expected := make(map[string]bool)
 	for i := range night.Tests {
-		if t := &night.Tests[i]; t.Outcome == reports.Foreseen && t.Run != nil {
+		if t := &night.Tests[i]; t.Outcome == results.Foreseen && t.Run != nil {
 			expected[t.Run.Path] = true
 		}
 	}
@@ -99,7 +99,7 @@ func (k *cleaner) isRun(path, id string) bool {
 func (k *cleaner) at(path string) string { return filepath.Join(k.root, filepath.FromSlash(path)) }
 
 // afterTest adds the runs of the last test, and deletes runs if the total size is exceeded.
-func (k *cleaner) afterTest(n *reports.Night) error {
+func (k *cleaner) afterTest(n *results.Night) error {
 	k.add(k.nights[len(k.nights)-1])
 	if k.total > int64(k.keep.Total) {
 		return k.clean(n)
@@ -108,7 +108,7 @@ func (k *cleaner) afterTest(n *reports.Night) error {
 }
 
 // clean trims old valid runs, deletes the oldest nightly runs, and then limits the total size.
-func (k *cleaner) clean(n *reports.Night) error {
+func (k *cleaner) clean(n *results.Night) error {
 	current := k.nights[len(k.nights)-1].name
 	old := time.Now().AddDate(0, 0, -k.keep.Days)
 	var problems []error
@@ -135,18 +135,18 @@ func (k *cleaner) clean(n *reports.Night) error {
 
 // limitSize trims and removes runs, valid ones first, until the total size is within its limit. Of the current nightly
 // run it removes nothing, and trims only valid and repeated runs.
-func (k *cleaner) limitSize(n *reports.Night, current string) error {
+func (k *cleaner) limitSize(n *results.Night, current string) error {
 	full := func() bool { return k.total > int64(k.keep.Total) }
 	return errors.Join(
 		k.each(k.trim, n, func(r *storedRun) bool { return full() && r.valid }),
 		k.each(k.remove, n, func(r *storedRun) bool { return full() && r.valid && r.night != current }),
 		k.each(k.remove, n, func(r *storedRun) bool { return full() && r.night != current }),
-		k.each(k.trim, n, func(r *storedRun) bool { return full() && strings.HasSuffix(path.Dir(r.path), reports.Again) }),
+		k.each(k.trim, n, func(r *storedRun) bool { return full() && strings.HasSuffix(path.Dir(r.path), results.Again) }),
 	)
 }
 
 // each calls do for the matching runs, the oldest first.
-func (k *cleaner) each(do func(*reports.Night, *storedRun) error, n *reports.Night, which func(*storedRun) bool) error {
+func (k *cleaner) each(do func(*results.Night, *storedRun) error, n *results.Night, which func(*storedRun) bool) error {
 	var problems []error
 	for _, r := range k.oldest() {
 		if which(r) {
@@ -183,7 +183,7 @@ func LimitSize(root string, max harness.Bytes, out io.Writer) (int, error) {
 		k.runs[run.Path] = r
 		k.total += r.size
 	}
-	var steps reports.Night
+	var steps results.Night
 	err = k.limitSize(&steps, "none")
 	return len(steps.Removed), err
 }
@@ -200,7 +200,7 @@ func (k *cleaner) deletable(r *storedRun) bool {
 		!harness.Directory(k.at(r.path)).InProgress()
 }
 
-func (k *cleaner) trim(n *reports.Night, r *storedRun) error {
+func (k *cleaner) trim(n *results.Night, r *storedRun) error {
 	if r.trimmed || !k.deletable(r) {
 		return nil
 	}
@@ -217,7 +217,7 @@ func (k *cleaner) trim(n *reports.Night, r *storedRun) error {
 	return nil
 }
 
-func (k *cleaner) remove(n *reports.Night, r *storedRun) error {
+func (k *cleaner) remove(n *results.Night, r *storedRun) error {
 	if !k.deletable(r) {
 		return nil
 	}
@@ -242,7 +242,7 @@ func (k *cleaner) delete(names ...string) error {
 
 func megabytes(n int64) string { return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20)) }
 
-func (k *cleaner) say(n *reports.Night, what string) {
+func (k *cleaner) say(n *results.Night, what string) {
 	n.Removed = append(n.Removed, what)
 	fmt.Fprintln(k.out, what)
 }

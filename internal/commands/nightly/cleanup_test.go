@@ -12,18 +12,18 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const day = 24 * time.Hour
 
 // whole reports whether a run still has its history, and there whether it has its report.
-func (w *world) whole(run *reports.NightRun) bool {
+func (w *world) whole(run *results.NightRun) bool {
 	return files.Exists(filepath.Join(w.runs, run.Path, "history.jsonl"))
 }
 
-func (w *world) reported(run *reports.NightRun) bool {
+func (w *world) reported(run *results.NightRun) bool {
 	return files.Exists(filepath.Join(w.runs, run.Path, "report.html"))
 }
 

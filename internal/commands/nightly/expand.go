@@ -17,8 +17,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Test is a test of the matrix.
@@ -28,7 +28,7 @@ type Test struct {
 	System string // with its release
 	Faults string
 	Plan   harness.Plan
-	Expect reports.Expected
+	Expect results.Expected
 	Within time.Duration // limit for detecting an expected violation
 	By     []string      // checkers of which one must detect it; empty: any
 
@@ -201,7 +201,7 @@ func (m *Matrix) expand(e *entry) (tests []Test, skipped []skippedTest, err erro
 
 func (m *Matrix) check(e *entry) error {
 	switch e.Expect {
-	case "", reports.ExpectValid, reports.ExpectInvalid, reports.ExpectEither:
+	case "", results.ExpectValid, results.ExpectInvalid, results.ExpectEither:
 	default:
 		return m.invalid(e.line, "expect", string(e.Expect), "valid, invalid (a known bug) or either")
 	}
@@ -211,7 +211,7 @@ func (m *Matrix) check(e *entry) error {
 	if e.Explore != 0 && (e.Explore < minExplore || e.Explore > 24*time.Hour || e.Within != 0) {
 		return m.invalid(e.line, "explore", e.Explore.String(), minExplore.String()+" to 24h, and no within")
 	}
-	if e.Within != 0 && e.Expect != reports.ExpectInvalid {
+	if e.Within != 0 && e.Expect != results.ExpectInvalid {
 		return m.invalid(e.line, "within", e.Within.String(), "expect: invalid, or no limit")
 	}
 	return nil
@@ -343,7 +343,7 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	plan.Name = strings.Join(parts, "-")
 	return Test{
 		Name: plan.Name, System: system, Faults: faults, Plan: plan, line: e.line, fixed: fixed,
-		Expect: cmp.Or(e.Expect, reports.ExpectValid), Within: cmp.Or(e.Within, defaultWithin),
+		Expect: cmp.Or(e.Expect, results.ExpectValid), Within: cmp.Or(e.Within, defaultWithin),
 	}
 }
 
@@ -366,15 +366,15 @@ func (m *Matrix) knownBugs() ([]Test, error) {
 	}
 	var tests []Test
 	for _, c := range cases {
-		tests = append(tests, testOfBug(c.Plan, reports.ExpectInvalid, c.Budget, c.By))
+		tests = append(tests, testOfBug(c.Plan, results.ExpectInvalid, c.Budget, c.By))
 		if c.Control != nil {
-			tests = append(tests, testOfBug(c.ControlPlan(), reports.ExpectValid, 0, nil))
+			tests = append(tests, testOfBug(c.ControlPlan(), results.ExpectValid, 0, nil))
 		}
 	}
 	return tests, nil
 }
 
-func testOfBug(plan harness.Plan, expect reports.Expected, within time.Duration, by []string) Test {
+func testOfBug(plan harness.Plan, expect results.Expected, within time.Duration, by []string) Test {
 	faults := strings.Join(plan.Nemesis, "-")
 	if plan.Schedule != "" {
 		faults = stem(plan.Schedule)

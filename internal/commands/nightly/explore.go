@@ -14,14 +14,15 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -63,7 +64,7 @@ func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
 	left := time.Until(end)
 	rareTurn := end.Add(-max(left/2, min(2*usefulTraceTime, left*3/4)))
 	k.examine(ctx, end, false)
-	var searches []*reports.Exploration
+	var searches []*results.Exploration
 	for seed := k.test.Plan.Seed; ctx.Err() == nil && (searches == nil || time.Until(end) >= minExplore); seed++ {
 		until := end
 		if len(k.untraced()) > 0 && time.Now().Before(rareTurn) {
@@ -91,7 +92,7 @@ func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
 	if searches[0].Decided == 0 {
 		r.why += k.traceStart(ctx, harness.Directory(searches[0].Latest), overtime)
 	}
-	if ctx.Err() != nil && r.outcome != reports.Invalid && r.outcome != reports.Foreseen {
+	if ctx.Err() != nil && r.outcome != results.Invalid && r.outcome != results.Foreseen {
 		return result{why: "interrupted"}
 	}
 	return r
@@ -100,8 +101,8 @@ func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
 // searchFor runs a search that continues where the last one of the test has stopped, and publishes what it finds at
 // once. earlier has the searches of this night. If it cannot run, the result says so besides the error.
 func (k *tracker) searchFor(
-	ctx context.Context, budget time.Duration, seed uint64, earlier []*reports.Exploration,
-) (*reports.Exploration, error) {
+	ctx context.Context, budget time.Duration, seed uint64, earlier []*results.Exploration,
+) (*results.Exploration, error) {
 	k.say("searching for %s", budget.Round(time.Second))
 	order := searchOrder{plan: k.test.Plan, fixed: k.test.fixed, budget: budget, after: k.rotation(), say: k.relay}
 	order.plan.Seed = seed
@@ -109,8 +110,8 @@ func (k *tracker) searchFor(
 	if !order.stops {
 		order.shrink = min(budget/4, maxShrink)
 	}
-	latest := new(reports.Exploration)
-	order.interim = func(e *reports.Exploration) {
+	latest := new(results.Exploration)
+	order.interim = func(e *results.Exploration) {
 		latest = e
 		k.describeSearches(append(slices.Clip(earlier), e))
 		k.noteSearch(e)
@@ -120,8 +121,8 @@ func (k *tracker) searchFor(
 	if err != nil {
 		found = latest // what it has said before its end still counts
 		found.Verdict = harness.StatusFailed.String()
-		found.Headline = reports.Lines(err.Error())
-		found.Obstacle = reports.Obstacle{Status: int(harness.StatusFailed), Reason: found.Headline}
+		found.Headline = mask.Lines(err.Error())
+		found.Obstacle = results.Obstacle{Status: int(harness.StatusFailed), Reason: found.Headline}
 		if !files.Exists(found.Dir) {
 			found.Dir = ""
 		}
@@ -132,9 +133,9 @@ func (k *tracker) searchFor(
 }
 
 // rotation returns what the next search continues from, with the failures at which it need not stop.
-func (k *tracker) rotation() *reports.Rotation {
-	after := *cmp.Or(k.record.Rotation, new(reports.Rotation))
-	after.Reported = slices.Concat(k.symptoms((*reports.NightFailure).WasSeen), k.reported)
+func (k *tracker) rotation() *results.Rotation {
+	after := *cmp.Or(k.record.Rotation, new(results.Rotation))
+	after.Reported = slices.Concat(k.symptoms((*results.NightFailure).WasSeen), k.reported)
 	return &after
 }
 
@@ -148,7 +149,7 @@ func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
 	k.followAll(ctx, end)
 	k.sampleAll(ctx, shareOf(end, share))
 	k.followAll(ctx, end) // The variants may have shown further earlier failures.
-	isDue := func(f *reports.NightFailure) bool { return withRare || !isRare(f) }
+	isDue := func(f *results.NightFailure) bool { return withRare || !isRare(f) }
 	k.trace(ctx, lists.Filter(k.untraced(), isDue), end)
 	if len(k.untraced()) > 0 && !withRare {
 		return
@@ -156,7 +157,7 @@ func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
 	k.joinRelatives()
 	k.doubtRareOnes()
 	if k.test.fixed != nil {
-		for _, f := range lists.Filter(k.record.Failures, (*reports.NightFailure).IsFresh) {
+		for _, f := range lists.Filter(k.record.Failures, (*results.NightFailure).IsFresh) {
 			k.explain(ctx, f, min(time.Until(end)/share, maxShrink))
 		}
 	}
@@ -169,7 +170,7 @@ func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
 
 // explain shrinks the run of a failure, looks for what its failed variants have in common, and compares it with the
 // release. It replaces that run, but the failure keeps its test, because shrinking often makes a failure rarer.
-func (k *tracker) explain(ctx context.Context, f *reports.NightFailure, budget time.Duration) {
+func (k *tracker) explain(ctx context.Context, f *results.NightFailure, budget time.Duration) {
 	isDone := k.about(f).isExplained || f.Run == nil || f.Symptoms[0].Kind == recurrence.NoStart
 	if isDone || budget < minShrink || ctx.Err() != nil {
 		return
@@ -211,23 +212,23 @@ func resultOfError(ctx context.Context, err error) result {
 	}
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == int(harness.StatusUnknown) {
 		// The search has refused to start, because a fault of the entry cannot happen.
-		return result{outcome: reports.Unknown, why: err.Error()}
+		return result{outcome: results.Unknown, why: err.Error()}
 	}
-	return result{outcome: reports.Failed, why: err.Error()}
+	return result{outcome: results.Failed, why: err.Error()}
 }
 
 // mainSearch returns the first search with a failure, or else the first one.
-func mainSearch(searches []*reports.Exploration) *reports.Exploration {
-	return searches[max(0, slices.IndexFunc(searches, func(e *reports.Exploration) bool { return len(e.Failures) > 0 }))]
+func mainSearch(searches []*results.Exploration) *results.Exploration {
+	return searches[max(0, slices.IndexFunc(searches, func(e *results.Exploration) bool { return len(e.Failures) > 0 }))]
 }
 
 // describeSearches records what the searches of the test have said so far.
-func (k *tracker) describeSearches(searches []*reports.Exploration) {
+func (k *tracker) describeSearches(searches []*results.Exploration) {
 	k.record.Tested = describeTested(searches) + describeAccepted(searches)
 	k.record.Searches = nil
 	k.record.OtherSearch = ""
 	for _, found := range searches {
-		summary := reports.SearchSummary{Verdict: found.Verdict, Headline: found.Headline}
+		summary := results.SearchSummary{Verdict: found.Verdict, Headline: found.Headline}
 		if found.Dir != "" {
 			summary = found.Summary()
 			summary.Dir = rundir.SearchesName + "/" + filepath.Base(found.Dir)
@@ -242,16 +243,16 @@ func (k *tracker) describeSearches(searches []*reports.Exploration) {
 }
 
 // resultOfSearches returns the result of a test from its searches.
-func (k *tracker) resultOfSearches(searches []*reports.Exploration) (r result) {
+func (k *tracker) resultOfSearches(searches []*results.Exploration) (r result) {
 	var all tally.Tally
 	for _, found := range searches {
 		all.Merge(tally.Of(found))
 	}
 	main := mainSearch(searches)
-	r.outcome, r.why = reports.Outcome(main.Verdict), main.Headline
+	r.outcome, r.why = results.Outcome(main.Verdict), main.Headline
 	if len(searches) > 1 {
 		verdict := all.Verdict()
-		r.outcome, r.why = reports.Outcome(verdict.Status.String()), verdict.Reason
+		r.outcome, r.why = results.Outcome(verdict.Status.String()), verdict.Reason
 	}
 	if r.run = loadRun(harness.Directory(main.Latest)); r.run != nil {
 		if len(main.Failures) == 0 {
@@ -261,22 +262,22 @@ func (k *tracker) resultOfSearches(searches []*reports.Exploration) (r result) {
 			r.run.Headline, r.run.Title = main.Failures[0].Headline, main.Failures[0].Title
 		}
 		r.run.Verdict = string(r.outcome)
-		r.run.HasKnown = slices.ContainsFunc(searches, func(e *reports.Exploration) bool { return e.KnownTests > 0 })
+		r.run.HasKnown = slices.ContainsFunc(searches, func(e *results.Exploration) bool { return e.KnownTests > 0 })
 	}
 	switch {
 	case r.run == nil:
-	case k.test.Expect != reports.ExpectValid && r.outcome == reports.Invalid:
-		r.outcome = reports.Foreseen
-	case k.test.Expect == reports.ExpectInvalid && r.outcome != reports.Failed:
-		r.outcome = reports.Missed
+	case k.test.Expect != results.ExpectValid && r.outcome == results.Invalid:
+		r.outcome = results.Foreseen
+	case k.test.Expect == results.ExpectInvalid && r.outcome != results.Failed:
+		r.outcome = results.Missed
 	}
 	return r
 }
 
 // describeTested says how much some searches of one system have tested together.
-func describeTested(searches []*reports.Exploration) string {
+func describeTested(searches []*results.Exploration) string {
 	var tests, decided, faults int
-	var stages, diskErrors reports.Stages
+	var stages, diskErrors results.Stages
 	isRuleTried := make(map[string]bool)
 	for _, e := range searches {
 		tests += e.Tests
@@ -285,7 +286,7 @@ func describeTested(searches []*reports.Exploration) string {
 		stages = stages.Merge(e.Stages)
 		diskErrors = diskErrors.Merge(e.DiskErrors)
 		for _, rule := range e.Rules {
-			if rule.Result != reports.RuleNotApplicable {
+			if rule.Result != results.RuleNotApplicable {
 				isRuleTried[rule.Name] = isRuleTried[rule.Name] || !rule.NotTried
 			}
 		}
@@ -297,9 +298,9 @@ func describeTested(searches []*reports.Exploration) string {
 			tried = append(tried, fmt.Sprintf("%d of %s", count, words.Plural(len(isTried), noun)))
 		}
 	}
-	triedOf := func(table reports.Stages) []bool {
-		applicable := lists.Filter(table, func(c reports.Interruption) bool { return c.Tests > 0 || c.Why == "" })
-		return lists.Map(applicable, func(c reports.Interruption) bool { return c.Tests > 0 })
+	triedOf := func(table results.Stages) []bool {
+		applicable := lists.Filter(table, func(c results.Interruption) bool { return c.Tests > 0 || c.Why == "" })
+		return lists.Map(applicable, func(c results.Interruption) bool { return c.Tests > 0 })
 	}
 	addShare("rule", slices.Collect(maps.Values(isRuleTried)))
 	addShare("stage", triedOf(stages))
@@ -313,7 +314,7 @@ func describeTested(searches []*reports.Exploration) string {
 
 // describeAccepted returns a clause that says which known findings the searches have met, and in how many tests. It is
 // empty if they have met none.
-func describeAccepted(searches []*reports.Exploration) string {
+func describeAccepted(searches []*results.Exploration) string {
 	testsByEntry := make(map[string]int)
 	for _, e := range searches {
 		for _, met := range known.Occurred(e.Known) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -68,15 +69,15 @@ func TestAFailureIsPublishedWhileItsSearchRunsAndSurvivesAKill(t *testing.T) {
 func TestTheSummaryOfANightHasEveryLineOfItsSearch(t *testing.T) {
 	withCleanNight(t, "lines", func(b *buggy) {
 		var own strings.Builder
-		b.changeSearch = func(e *reports.Exploration, _ searchOrder) error {
+		b.changeSearch = func(e *results.Exploration, _ searchOrder) error {
 			e.Decided = 61
 			e.Headline = "No violation in 100 tests"
 			e.LostChecks = []string{"votes"}
 			e.Warnings = []string{"a node was slow"}
 			e.Notes = []string{"a hook does not compile"}
-			e.Rules = reports.Checklist{{Name: "one-vote", Result: reports.RuleNotReached, NotTried: true}}
-			e.Undecided = []reports.Undecided{{Reason: "leaders", Tests: 39, Example: "no leader in the log"}}
-			return e.WriteSummary(&own)
+			e.Rules = results.Checklist{{Name: "one-vote", Result: results.RuleNotReached, NotTried: true}}
+			e.Undecided = []results.Undecided{{Reason: "leaders", Tests: 39, Example: "no leader in the log"}}
+			return reports.WriteSearchSummary(&own, e)
 		}
 		_, dir := b.night("No failure; 1 lost check.")
 		b.wantInFiles(dir, []string{pageFile, "summary.md"}, "hooks for votes", "a node was slow", "does not compile",
@@ -86,7 +87,7 @@ func TestTheSummaryOfANightHasEveryLineOfItsSearch(t *testing.T) {
 	})
 	withCleanNight(t, "a search cannot run", func(b *buggy) {
 		b.bugs["crash"] = b.commit()
-		b.changeSearch = func(_ *reports.Exploration, order searchOrder) error {
+		b.changeSearch = func(_ *results.Exploration, order searchOrder) error {
 			if len(order.after.Reported) > 0 {
 				return errors.New("the disk is full")
 			}
@@ -105,7 +106,7 @@ func TestAFailureIsNotGoneWhileItsCheckIsLost(t *testing.T) {
 			b.bugs[kind] = b.commit()
 			b.night("1 failure: 1 new.")
 			clear(b.bugs)
-			b.changeVariants = func(e *reports.Exploration) error { e.LostChecks = []string{"invariants"}; return nil }
+			b.changeVariants = func(e *results.Exploration) error { e.LostChecks = []string{"invariants"}; return nil }
 			b.night(headline)
 		})
 	}
@@ -114,7 +115,7 @@ func TestAFailureIsNotGoneWhileItsCheckIsLost(t *testing.T) {
 func TestAnUndecidedFailureIsKeptAndTriedAgain(t *testing.T) {
 	suspect := func(b *buggy) (since time.Time) {
 		b.bugs["two-leaders"] = b.commit()
-		doubt := func(e *reports.Exploration) error {
+		doubt := func(e *results.Exploration) error {
 			for _, f := range e.Failures {
 				f.Doubt = "the release had no time"
 				e.Suspects = append(e.Suspects, f)
@@ -124,7 +125,7 @@ func TestAnUndecidedFailureIsKeptAndTriedAgain(t *testing.T) {
 			return nil
 		}
 		b.changeVariants = doubt
-		b.changeSearch = func(e *reports.Exploration, _ searchOrder) error { return doubt(e) }
+		b.changeSearch = func(e *results.Exploration, _ searchOrder) error { return doubt(e) }
 		night, dir := b.night("No test passed; 1 undecided failure; 1 search undecided.")
 		b.wantInFiles(dir, []string{pageFile, "summary.md"}, "A two-leaders", "the release had no time")
 		b.changeVariants = nil
@@ -143,7 +144,7 @@ func TestAnUndecidedFailureIsKeptAndTriedAgain(t *testing.T) {
 	withCleanNight(t, "it is an open bug", func(b *buggy) {
 		suspect(b)
 		clear(b.bugs)
-		b.changeVariants = func(e *reports.Exploration) error {
+		b.changeVariants = func(e *results.Exploration) error {
 			e.Known = []known.Count{{Kind: "two-leaders", Count: 1}}
 			return nil
 		}
@@ -249,7 +250,7 @@ func TestJoinedFailuresKeepTheMostFrequentTestAndTheWorstSymptom(t *testing.T) {
 			b.bugs[rare] = b.commit()
 			b.bugs[frequent] = b.bugs[rare]
 			b.failedOf12 = map[string]int{rare: 0, frequent: 12}
-			b.changeSearch = func(e *reports.Exploration, _ searchOrder) error {
+			b.changeSearch = func(e *results.Exploration, _ searchOrder) error {
 				for i := range e.Failures {
 					e.Failures[i].Mechanism = "an unsaved vote"
 				}
@@ -290,10 +291,10 @@ func TestAClusterThatNoLongerStartsIsAFailureOnlyIfTheEarlierCodeStarts(t *testi
 			guilty := b.commit()
 			b.bugs["start"] = map[bool]string{true: guilty, false: "the machine"}[isCommitted]
 			b.isHidden = true
-			b.changeSearch = func(e *reports.Exploration, order searchOrder) error {
+			b.changeSearch = func(e *results.Exploration, order searchOrder) error {
 				b.kindBySeed[order.plan.Seed] = "start"
 				dir := b.writeRun(order.plan, "harness failed")
-				*e = reports.Exploration{Dir: e.Dir, Latest: string(dir), Verdict: "harness failed", Tests: 1}
+				*e = results.Exploration{Dir: e.Dir, Latest: string(dir), Verdict: "harness failed", Tests: 1}
 				problems := []rundir.Problem{{Kind: rundir.NodeFailed, Text: "n1 exited in its bootstrap"}}
 				return rundir.WriteJSON(dir.Verdict(), rundir.Judgement{Verdict: e.Verdict, Failures: problems})
 			}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -54,18 +55,18 @@ func FuzzRecord(f *testing.F) {
 "failures":[{"state":"new","symptoms":[{}],"tried":-2,"test":{"plan":"nodes: 3"}}]}]}`))
 	f.Add([]byte(`{"started":"2026-01-01T00:00:00Z","format":1,"tests":[{"name":"a","failures":[null]}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		last := new(reports.Night)
+		last := new(results.Night)
 		if json.Unmarshal(data, last) != nil || !isIntact(last) {
 			return
 		}
-		test := reports.NightTest{Name: "a"}
+		test := results.NightTest{Name: "a"}
 		inherit(&test, []storedNight{{"last", last}}, nil, "")
 		for _, failure := range test.Failures {
-			if failure.State != reports.FailureUndecided || passesNeeded(failure) < recurrence.MinPasses {
+			if failure.State != results.FailureUndecided || passesNeeded(failure) < recurrence.MinPasses {
 				t.Errorf("a failure could be gone without enough tests: %+v", failure)
 			}
 		}
-		if err := reports.WriteNightSummary(io.Discard, &reports.Night{Tests: []reports.NightTest{test}}); err != nil {
+		if err := reports.WriteNightSummary(io.Discard, &results.Night{Tests: []results.NightTest{test}}); err != nil {
 			t.Error(err)
 		}
 	})

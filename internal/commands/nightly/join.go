@@ -7,16 +7,17 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file adds the failures that a night finds to those of its test, and joins the ones that come from one bug.
 
 // noteSearch adds the failures and the suspects of a search that are not yet known. The search may be in progress.
-func (k *tracker) noteSearch(e *reports.Exploration) {
+func (k *tracker) noteSearch(e *results.Exploration) {
 	for _, f := range slices.Concat(e.Failures, e.Suspects) {
 		if k.isNoted[f.Report] || !k.isActive() {
 			continue
@@ -34,12 +35,12 @@ func (k *tracker) noteSearch(e *reports.Exploration) {
 }
 
 // note adds a failure, unless the test has one like it, and publishes it at once.
-func (k *tracker) note(found *reports.NightFailure) {
+func (k *tracker) note(found *results.NightFailure) {
 	defer k.save()
-	alike := lists.Filter(k.record.Failures, func(f *reports.NightFailure) bool {
+	alike := lists.Filter(k.record.Failures, func(f *results.NightFailure) bool {
 		return f.IsOpen() && f.Resembles(found) && !k.isFixed(f)
 	})
-	seen := lists.Filter(alike, (*reports.NightFailure).WasSeen)
+	seen := lists.Filter(alike, (*results.NightFailure).WasSeen)
 	switch {
 	case len(seen) > 0:
 		k.addSymptom(found, seen[0])
@@ -54,11 +55,11 @@ func (k *tracker) note(found *reports.NightFailure) {
 }
 
 // noteUnlike adds a failure that has no symptom of the others.
-func (k *tracker) noteUnlike(found *reports.NightFailure) {
-	isRelative := func(f *reports.NightFailure) bool {
+func (k *tracker) noteUnlike(found *results.NightFailure) {
+	isRelative := func(f *results.NightFailure) bool {
 		return f.WasSeen() && (sharesKind(f, found) || f.LookAt != "" && f.LookAt == found.LookAt)
 	}
-	isOtherForm := func(f *reports.NightFailure) bool { return f.WasSeen() && missesWrite(f) && missesWrite(found) }
+	isOtherForm := func(f *results.NightFailure) bool { return f.WasSeen() && missesWrite(f) && missesWrite(found) }
 	if i := slices.IndexFunc(k.record.Failures, isRelative); i >= 0 {
 		relative := k.record.Failures[i]
 		if relative.IsFresh() && relative.Culprit == "" {
@@ -76,7 +77,7 @@ func (k *tracker) noteUnlike(found *reports.NightFailure) {
 }
 
 // begin dates a failure that no earlier night has. Without such a night, its bisection goes back from tonight's commit.
-func (k *tracker) begin(f *reports.NightFailure) {
+func (k *tracker) begin(f *results.NightFailure) {
 	f.Since = k.job.record.Started
 	f.SinceCommit = k.record.Commit
 	f.Followed = k.record.Commit
@@ -84,10 +85,10 @@ func (k *tracker) begin(f *reports.NightFailure) {
 }
 
 // list makes a failure one of the test's, and announces it.
-func (k *tracker) list(f *reports.NightFailure) {
-	f.State = reports.FailureNew
+func (k *tracker) list(f *results.NightFailure) {
+	f.State = results.FailureNew
 	if k.record.Uncompared != "" || k.isOldElsewhere(f.Resembles) {
-		f.State = reports.FailureFirstSeen
+		f.State = results.FailureFirstSeen
 	}
 	k.record.Failures = append(k.record.Failures, f)
 	k.save()
@@ -96,7 +97,7 @@ func (k *tracker) list(f *reports.NightFailure) {
 
 // addSymptom joins a failure that is not listed to one that is. Its test gets variants if the other one is rare, and so
 // may replace that.
-func (k *tracker) addSymptom(found, into *reports.NightFailure) {
+func (k *tracker) addSymptom(found, into *results.NightFailure) {
 	k.about(into).frequent = k.frequentRun(into)
 	into.Join(found)
 	k.about(found).joined = into
@@ -106,18 +107,18 @@ func (k *tracker) addSymptom(found, into *reports.NightFailure) {
 }
 
 // merge makes a listed failure a further symptom of another one.
-func (k *tracker) merge(f, into *reports.NightFailure) {
+func (k *tracker) merge(f, into *results.NightFailure) {
 	k.say("taken for one bug: %s; %s", into.Title, f.Title)
 	k.about(into).frequent = k.frequentRun(into)
 	into.Join(f)
 	k.about(f).joined = into
 	k.keepMoreFrequent(f)
-	k.record.Failures = slices.DeleteFunc(k.record.Failures, func(other *reports.NightFailure) bool { return other == f })
+	k.record.Failures = slices.DeleteFunc(k.record.Failures, func(other *results.NightFailure) bool { return other == f })
 }
 
 // keepMoreFrequent gives the test of a joined failure to the listed one, if it fails more often. A bisection then needs
 // less time, and a fix fewer passes.
-func (k *tracker) keepMoreFrequent(f *reports.NightFailure) {
+func (k *tracker) keepMoreFrequent(f *results.NightFailure) {
 	into := k.listedAs(f)
 	if f.Failed*max(into.Tried, 1) > into.Failed*f.Tried && f.Test.Plan != "" && into.Admits(f) {
 		k.useTest(f, into)
@@ -126,14 +127,14 @@ func (k *tracker) keepMoreFrequent(f *reports.NightFailure) {
 }
 
 // listedAs returns the failure that another has been joined to, or that one itself.
-func (k *tracker) listedAs(f *reports.NightFailure) *reports.NightFailure {
+func (k *tracker) listedAs(f *results.NightFailure) *results.NightFailure {
 	for k.about(f).joined != nil {
 		f = k.about(f).joined
 	}
 	return f
 }
 
-func (k *tracker) useTest(of, into *reports.NightFailure) {
+func (k *tracker) useTest(of, into *results.NightFailure) {
 	into.Test = of.Test
 	into.Failed = of.Failed
 	into.Tried = of.Tried
@@ -141,7 +142,7 @@ func (k *tracker) useTest(of, into *reports.NightFailure) {
 }
 
 // frequentRun returns the run of this night whose test shows the failure most often.
-func (k *tracker) frequentRun(f *reports.NightFailure) sighting {
+func (k *tracker) frequentRun(f *results.NightFailure) sighting {
 	if frequent := k.about(f).frequent; frequent.run != nil {
 		return frequent
 	}
@@ -149,18 +150,18 @@ func (k *tracker) frequentRun(f *reports.NightFailure) sighting {
 }
 
 // isRare reports whether fewer than one in five variants of a failure are known to fail.
-func isRare(f *reports.NightFailure) bool { return 5*f.Failed < max(f.Tried, 1) }
+func isRare(f *results.NightFailure) bool { return 5*f.Failed < max(f.Tried, 1) }
 
 // sharesKind reports whether a failure has had the kind of one that was just found, whatever their mechanisms are.
-func sharesKind(f, found *reports.NightFailure) bool {
+func sharesKind(f, found *results.NightFailure) bool {
 	return slices.ContainsFunc(wanted(f).Symptoms, recurrence.Identity(found.Symptoms[0]).Matches)
 }
 
 // missesWrite reports whether a failure has shown as an answer without an acknowledged write. Whether that is a lost
 // write or only a stale read often depends on the reads that follow.
-func missesWrite(f *reports.NightFailure) bool {
+func missesWrite(f *results.NightFailure) bool {
 	kinds := []string{"lost-write", "stale-read", known.StaleUpdate}
-	return slices.ContainsFunc(f.Symptoms, func(s reports.Symptom) bool { return slices.Contains(kinds, s.Kind) })
+	return slices.ContainsFunc(f.Symptoms, func(s results.Symptom) bool { return slices.Contains(kinds, s.Kind) })
 }
 
 // joinRelatives makes each new failure with a relative a symptom of that, unless it has a commit of its own. One bug
@@ -182,15 +183,15 @@ func (k *tracker) doubtRareOnes() {
 	if !slices.ContainsFunc(slices.Concat(k.record.Failures, k.failuresElsewhere()), isEarlier) {
 		return
 	}
-	for _, f := range k.inState(reports.FailureNew) {
+	for _, f := range k.inState(results.FailureNew) {
 		if f.Culprit == "" && isRare(f) {
-			f.State = reports.FailureFirstSeen
+			f.State = results.FailureFirstSeen
 		}
 	}
 }
 
 // isEarlier reports whether a failure is open, and comes from an earlier night.
-func isEarlier(f *reports.NightFailure) bool { return f.IsOpen() && !f.IsFresh() }
+func isEarlier(f *results.NightFailure) bool { return f.IsOpen() && !f.IsFresh() }
 
 // sampleAll runs variants of the tests that this night has found, until about end. They show how often the failures
 // occur and which of them are one bug.
@@ -210,16 +211,16 @@ func (k *tracker) sampleAll(ctx context.Context, end time.Time) {
 
 // sample runs variants of a failure. Whatever they show belongs to the same bug, unless an earlier night has found it
 // too.
-func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.Time) {
+func (k *tracker) sample(ctx context.Context, f *results.NightFailure, end time.Time) {
 	defer k.during("running variants: %s", f.Title)()
 	var r repetition
 	k.runVariants(ctx, f, sampleVariants, end, &r)
 	f.Failed = r.Failed
 	own := k.listedAs(f)
 	k.about(f).frequent = k.frequentRun(f)
-	var sibling *reports.NightFailure
+	var sibling *results.NightFailure
 	for _, other := range r.others {
-		i := slices.IndexFunc(k.record.Failures, func(listed *reports.NightFailure) bool {
+		i := slices.IndexFunc(k.record.Failures, func(listed *results.NightFailure) bool {
 			return listed != own && listed.IsOpen() && listed.Resembles(other.NightFailure)
 		})
 		switch {
@@ -235,7 +236,7 @@ func (k *tracker) sample(ctx context.Context, f *reports.NightFailure, end time.
 	}
 	f.Tried = f.Failed + r.Passed
 	if f.Tried == 0 && r.doubt != "" {
-		f.Why = "its variants show nothing: " + text.Short(reports.Lines(r.doubt), maxReason)
+		f.Why = "its variants show nothing: " + text.Short(mask.Lines(r.doubt), maxReason)
 	}
 	switch {
 	case own != f:

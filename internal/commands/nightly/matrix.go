@@ -25,7 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // Matrix is the configuration of a nightly run, a YAML file: see docs/nightly.md.
@@ -65,7 +65,7 @@ type entry struct {
 	Clusters    []yaml.Node      `yaml:"clusters"`
 	Repetitions int              `yaml:"repetitions"`
 	Plan        yaml.Node        `yaml:"plan"`
-	Expect      reports.Expected `yaml:"expect"`
+	Expect      results.Expected `yaml:"expect"`
 	Within      time.Duration    `yaml:"within"`  // limit for detecting an expected violation
 	Explore     time.Duration    `yaml:"explore"` // budget of checker explore, which then replaces the single run
 	Except      []exception      `yaml:"except"`
@@ -343,10 +343,10 @@ func (m *Matrix) relative(file string) string {
 }
 
 // quarantineOf returns the quarantine of a test, or nil.
-func (m *Matrix) quarantineOf(name string, now time.Time) *reports.Quarantine {
+func (m *Matrix) quarantineOf(name string, now time.Time) *results.Quarantine {
 	for _, q := range m.Quarantine {
 		if in, err := path.Match(q.Tests, name); err == nil && in {
-			return &reports.Quarantine{Until: q.Until, Issue: q.Issue, Expired: !now.Before(q.last.AddDate(0, 0, 1))}
+			return &results.Quarantine{Until: q.Until, Issue: q.Issue, Expired: !now.Before(q.last.AddDate(0, 0, 1))}
 		}
 	}
 	return nil

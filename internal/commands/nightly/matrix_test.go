@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestAMatrixHasAllCombinations(t *testing.T) {
@@ -180,14 +180,14 @@ func TestTheMatrixOfTheProjectIsValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bugs, expected := 0, make(map[reports.Expected]int)
+	bugs, expected := 0, make(map[results.Expected]int)
 	for _, test := range tests {
 		expected[test.Expect]++
 		if strings.HasPrefix(test.Name, "regress-") {
 			bugs++
 		}
 	}
-	if len(tests) < 500 || bugs < 7 || expected[reports.ExpectEither] == 0 || expected[reports.ExpectInvalid] < 8 {
+	if len(tests) < 500 || bugs < 7 || expected[results.ExpectEither] == 0 || expected[results.ExpectInvalid] < 8 {
 		t.Errorf("%d tests, %d of known bugs, expected %v", len(tests), bugs, expected)
 	}
 }

@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file passes what a test knows from one night to the next. The record of each night has all of it, and no night
@@ -28,7 +29,7 @@ func targetBranch() string {
 
 // describeSource adds the commit and the branch of the test's system to its record. A pull request has the branch of
 // its target, because it is compared with the nights of that branch.
-func describeSource(record *reports.NightTest, head workcopy.Head) {
+func describeSource(record *results.NightTest, head workcopy.Head) {
 	record.Commit = head.Commit
 	record.Modified = head.Modified
 	record.Branch = cmp.Or(targetBranch(), os.Getenv("GITHUB_REF_NAME"), os.Getenv("CI_COMMIT_REF_NAME"), head.Branch)
@@ -36,15 +37,15 @@ func describeSource(record *reports.NightTest, head workcopy.Head) {
 
 // earlierTest is a test in the record of an earlier night.
 type earlierTest struct {
-	*reports.NightTest
+	*results.NightTest
 	night storedNight
 }
 
 // earlierTests returns the records of a test in the nights that were no pull requests, the latest last.
-func earlierTests(nights []storedNight, t *reports.NightTest) []earlierTest {
+func earlierTests(nights []storedNight, t *results.NightTest) []earlierTest {
 	var found []earlierTest
 	for _, night := range nights {
-		i := slices.IndexFunc(night.Tests, func(other reports.NightTest) bool { return other.Title() == t.Title() })
+		i := slices.IndexFunc(night.Tests, func(other results.NightTest) bool { return other.Title() == t.Title() })
 		if i >= 0 && !night.PullRequest {
 			found = append(found, earlierTest{&night.Tests[i], night})
 		}
@@ -55,7 +56,7 @@ func earlierTests(nights []storedNight, t *reports.NightTest) []earlierTest {
 // inherit gives a test the open failures and the rotation of its last night, and says why it cannot be compared with
 // that night, if so. damaged has the names of the nights whose records are unreadable, the latest last. It returns
 // the commits of the earlier nights, the latest first.
-func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsize string) (commits []string) {
+func inherit(t *results.NightTest, nights []storedNight, damaged []string, capsize string) (commits []string) {
 	all := earlierTests(nights, t)
 	usable := lists.Filter(all, func(e earlierTest) bool { return e.night.Format == recordFormat && e.Branch == t.Branch })
 	lastName := ""
@@ -71,7 +72,7 @@ func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsi
 		t.Rotation = last.Rotation
 		t.LastCommit = last.LastCommit
 		t.Uncompared = last.Uncompared
-		if last.Outcome == reports.Valid || last.Outcome == reports.Invalid {
+		if last.Outcome == results.Valid || last.Outcome == results.Invalid {
 			t.LastCommit = last.Commit
 			t.Uncompared = ""
 		}
@@ -98,9 +99,9 @@ func inherit(t *reports.NightTest, nights []storedNight, damaged []string, capsi
 
 // openFailures returns copies of the failures that the last of some nights has left open, as they are before their
 // repetition. It adds what the nights that ran at the same time have found, because the last one could not know that.
-func openFailures(earlier []earlierTest) []*reports.NightFailure {
+func openFailures(earlier []earlierTest) []*results.NightFailure {
 	last := earlier[len(earlier)-1]
-	failures := lists.Filter(last.Failures, (*reports.NightFailure).IsOpen)
+	failures := lists.Filter(last.Failures, (*results.NightFailure).IsOpen)
 	for _, other := range earlier[:len(earlier)-1] {
 		if !other.night.Started.Add(other.night.Spent).After(last.night.Started) {
 			continue
@@ -113,22 +114,22 @@ func openFailures(earlier []earlierTest) []*reports.NightFailure {
 	}
 	failures = copyFailures(failures)
 	for _, f := range failures {
-		f.State = reports.FailureUndecided
+		f.State = results.FailureUndecided
 		f.Why = "this night has not repeated its test"
 		f.Run = nil
-		f.Tonight = reports.Symptom{}
+		f.Tonight = results.Symptom{}
 		// The records of earlier releases have neither of these fields.
 		f.Followed = cmp.Or(f.Followed, f.SinceCommit)
 		if f.Culprit != "" && len(f.Traced) == 0 {
-			f.Traced = []reports.Symptom{f.Symptoms[0]}
+			f.Traced = []results.Symptom{f.Symptoms[0]}
 		}
 	}
 	return failures
 }
 
 // goneFailures returns the failures that some nights have found to be gone, by their systems.
-func goneFailures(nights []storedNight) map[string][]*reports.NightFailure {
-	gone := make(map[string][]*reports.NightFailure)
+func goneFailures(nights []storedNight) map[string][]*results.NightFailure {
+	gone := make(map[string][]*results.NightFailure)
 	for _, night := range nights {
 		for _, t := range night.Tests {
 			if !night.PullRequest {
@@ -139,11 +140,11 @@ func goneFailures(nights []storedNight) map[string][]*reports.NightFailure {
 	return gone
 }
 
-func isGone(f *reports.NightFailure) bool { return f.State == reports.FailureGone }
+func isGone(f *results.NightFailure) bool { return f.State == results.FailureGone }
 
 // copyFailures returns failures that can be changed without an effect on the given ones.
-func copyFailures(failures []*reports.NightFailure) []*reports.NightFailure {
-	return lists.Map(failures, func(f *reports.NightFailure) *reports.NightFailure {
+func copyFailures(failures []*results.NightFailure) []*results.NightFailure {
+	return lists.Map(failures, func(f *results.NightFailure) *results.NightFailure {
 		copied := *f
 		copied.Symptoms = slices.Clone(f.Symptoms)
 		return &copied
@@ -160,7 +161,7 @@ func (j *job) orphans(nights []storedNight) (sentences []string) {
 		return nil
 	}
 	for _, old := range alike[len(alike)-1].Tests {
-		remains := slices.ContainsFunc(j.record.Tests, func(t reports.NightTest) bool { return t.Title() == old.Title() })
+		remains := slices.ContainsFunc(j.record.Tests, func(t results.NightTest) bool { return t.Title() == old.Title() })
 		records := earlierTests(nights, &old)
 		if last := records[len(records)-1]; !remains && last.HasOpenFailure() && !last.Quarantined() {
 			sentences = append(sentences, fmt.Sprintf("Nothing shows that the failure in %s is gone, because %s.",
@@ -171,10 +172,10 @@ func (j *job) orphans(nights []storedNight) (sentences []string) {
 }
 
 // whyMissing says why this night lacks a test of an earlier one.
-func (j *job) whyMissing(old *reports.NightTest) string {
+func (j *job) whyMissing(old *results.NightTest) string {
 	if searched := j.Matrix.searched; searched != nil && old.Cluster == virtual.Cluster {
 		if _, err := searched.virtualPlan(); err != nil {
-			return "the system cannot run in virtual time: " + text.Short(reports.Lines(err.Error()), maxReason)
+			return "the system cannot run in virtual time: " + text.Short(mask.Lines(err.Error()), maxReason)
 		}
 	}
 	return "this night has no test with that name"
@@ -182,13 +183,13 @@ func (j *job) whyMissing(old *reports.NightTest) string {
 
 // Recognize returns a sentence for each failure of a pull request's search which the nights of its target branch have
 // found too. Outside of a pull request, and without a readable record in the store runs, it returns none.
-func Recognize(runs string, e *reports.Exploration) (notes []string) {
+func Recognize(runs string, e *results.Exploration) (notes []string) {
 	branch := targetBranch()
 	if branch == "" {
 		return nil
 	}
 	nights, _ := load(runs) // the search has its verdict without them
-	latest := make(map[string][]*reports.NightFailure)
+	latest := make(map[string][]*results.NightFailure)
 	for _, night := range nights {
 		for _, t := range night.Tests {
 			if !night.PullRequest && t.Branch == branch {
@@ -197,7 +198,7 @@ func Recognize(runs string, e *reports.Exploration) (notes []string) {
 		}
 	}
 	for _, failure := range e.Failures {
-		found := &reports.NightFailure{Symptoms: []reports.Symptom{failure.Symptom()}}
+		found := &results.NightFailure{Symptoms: []results.Symptom{failure.Symptom()}}
 		var since []time.Time
 		for _, failures := range latest {
 			for _, f := range failures {

@@ -14,8 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // part is the nightly run of one shard, and the store with its runs.
@@ -30,7 +30,7 @@ type part struct {
 // such directories. Of a store, the latest nightly run counts. It returns the record and its directory.
 //
 // If the joined run cannot be saved, its record comes with the error, because a violation in it counts.
-func Merge(runs string, from []string) (*reports.Night, string, error) {
+func Merge(runs string, from []string) (*results.Night, string, error) {
 	var parts []part
 	for _, dir := range from {
 		found, err := findParts(dir)
@@ -87,7 +87,7 @@ func Merge(runs string, from []string) (*reports.Night, string, error) {
 }
 
 // addPast compares a merged nightly run with the earlier ones of its store, which the parts may not have had.
-func addPast(night *reports.Night, stored []storedNight) {
+func addPast(night *results.Night, stored []storedNight) {
 	earlier := slices.DeleteFunc(stored, func(n storedNight) bool {
 		return n.Shard != "" || !n.Started.Before(night.Started)
 	})
@@ -210,7 +210,7 @@ func (p *part) copyRuns(runs string) error {
 }
 
 func (p *part) runPaths() []string {
-	paths := lists.Map(p.Made, func(m reports.Made) string { return m.Path })
+	paths := lists.Map(p.Made, func(m results.Made) string { return m.Path })
 	for i := range p.Tests {
 		for _, run := range runsOf(&p.Tests[i]) {
 			paths = append(paths, run.Path)
@@ -223,8 +223,8 @@ func (p *part) runPaths() []string {
 }
 
 // runsOf returns pointers to all runs of a test.
-func runsOf(t *reports.NightTest) []*reports.NightRun {
-	var runs []*reports.NightRun
+func runsOf(t *results.NightTest) []*results.NightRun {
+	var runs []*results.NightRun
 	if t.Run != nil {
 		runs = append(runs, t.Run)
 	}
@@ -243,7 +243,7 @@ func runsOf(t *reports.NightTest) []*reports.NightRun {
 }
 
 // join returns one record with the tests of all parts.
-func join(parts []part) *reports.Night {
+func join(parts []part) *results.Night {
 	night := *parts[0].Night
 	night.Command = strings.Replace(night.Command, " --shard="+night.Shard, "", 1)
 	night.Shard, night.Tests, night.Made, night.Removed = "", nil, nil, nil

@@ -16,19 +16,20 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Runner runs one plan and returns the result. An error means that the run could not be recorded.
-type Runner func(ctx context.Context, plan harness.Plan) (reports.NightRun, error)
+type Runner func(ctx context.Context, plan harness.Plan) (results.NightRun, error)
 
 // Options configure a nightly run.
 type Options struct {
@@ -47,10 +48,10 @@ type Options struct {
 	// IsWorker is true on a worker, whose record no later night reads.
 	IsWorker bool
 	// Progress is called after each test, not concurrently, and must not keep the record. It may be nil.
-	Progress func(*reports.Night)
+	Progress func(*results.Night)
 
 	// runSearch and runBisection are nil except in unit tests, which have neither a cluster nor a repository.
-	runSearch    func(ctx context.Context, checker string, order searchOrder) (*reports.Exploration, error)
+	runSearch    func(ctx context.Context, checker string, order searchOrder) (*results.Exploration, error)
 	runBisection func(ctx context.Context, c call, o bisect.Options) (*bisect.Result, error)
 }
 
@@ -69,21 +70,21 @@ type job struct {
 	// earlierCommits has the commits of the earlier nights for the title of each test, the latest first.
 	earlierCommits map[string][]string
 	// gone has the failures that earlier nights have found to be gone, by their systems.
-	gone map[string][]*reports.NightFailure
+	gone map[string][]*results.NightFailure
 	// buildTime adds up the nanoseconds for which searches have waited for their builds.
 	buildTime atomic.Int64
 	// tracedStarts has the systems whose failed start has been bisected.
 	tracedStarts sync.Map
 
 	mu     sync.Mutex
-	record *reports.Night
+	record *results.Night
 	next   int
 }
 
 // Run executes a nightly run, and returns its record and its directory. If ctx ends early, active
 // runs stop early, and the result covers what has run. All files are written after each test. If that fails, the
 // record so far comes with the error, because a violation in it counts.
-func Run(ctx context.Context, o Options) (*reports.Night, string, error) {
+func Run(ctx context.Context, o Options) (*results.Night, string, error) {
 	j, err := open(ctx, o)
 	if err != nil {
 		return nil, "", err
@@ -176,7 +177,7 @@ func open(ctx context.Context, o Options) (*job, error) {
 		if j.dir, err = rundir.NewTimeDirectory(o.Runs, nightsDir, j.started); err != nil {
 			return nil, err
 		}
-		j.record = &reports.Night{Started: j.started, Command: o.Command}
+		j.record = &results.Night{Started: j.started, Command: o.Command}
 	}
 	j.release = harness.Directory(j.dir).Lock()
 	r := j.record
@@ -221,14 +222,14 @@ func (j *job) addTests(ctx context.Context, tests []Test, nights []storedNight, 
 		}
 		record := j.newRecord(t, nights)
 		describeSource(&record, head)
-		if j.tracksFailures() && t.Expect == reports.ExpectValid {
+		if j.tracksFailures() && t.Expect == results.ExpectValid {
 			j.earlierCommits[record.Title()] = inherit(&record, nights, damaged, j.record.Capsize)
 		}
-		if i := slices.IndexFunc(done, func(d reports.NightTest) bool { return d.Title() == record.Title() }); i >= 0 {
+		if i := slices.IndexFunc(done, func(d results.NightTest) bool { return d.Title() == record.Title() }); i >= 0 {
 			record.Failures = done[i].Failures
 			record.Suspects = done[i].Suspects
 			record.Rotation = done[i].Rotation
-			if done[i].Outcome != reports.NotRun {
+			if done[i].Outcome != results.NotRun {
 				record = done[i]
 			}
 		}
@@ -277,12 +278,12 @@ func (j *job) resume(nights []storedNight) error {
 }
 
 // newRecord returns the record of a test that has not run.
-func (j *job) newRecord(t Test, nights []storedNight) reports.NightTest {
-	record := reports.NightTest{
+func (j *job) newRecord(t Test, nights []storedNight) results.NightTest {
+	record := results.NightTest{
 		Name: t.Name, Nth: t.Nth, System: t.System, Workload: t.Plan.Workload, Faults: t.Faults, Cluster: t.Plan.Cluster,
 		Quarantine: j.Matrix.quarantineOf(t.Name, j.started), Before: before(nights, t.Name),
 	}
-	if t.Expect != reports.ExpectValid {
+	if t.Expect != results.ExpectValid {
 		record.Expect = t.Expect
 	}
 	return record
@@ -330,7 +331,7 @@ func (j *job) take() (int, bool) {
 	defer j.mu.Unlock()
 	for ; j.next < len(j.tests); j.next++ {
 		t := &j.tests[j.next]
-		if j.record.Tests[j.next].Outcome == reports.NotRun && (t.fillsNight || j.fits(t.Plan.TimeLimit)) {
+		if j.record.Tests[j.next].Outcome == results.NotRun && (t.fillsNight || j.fits(t.Plan.TimeLimit)) {
 			j.next++
 			return j.next - 1, true
 		}
@@ -348,13 +349,27 @@ func (j *job) finish(i int, r result) error {
 	t := &j.record.Tests[i]
 	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = r.outcome, r.why, r.run, r.again, r.failed, r.took
 	t.Activity = ""
-	if err := reports.WriteNightLine(j.Out, j.record, t); err != nil {
+	if _, err := io.WriteString(j.Out, progressLine(j.record, t)); err != nil {
 		return errors.Join(fmt.Errorf("print the result of %s: %w", t.Title(), err), j.save())
 	}
 	if j.Progress != nil {
 		j.Progress(j.record)
 	}
 	return errors.Join(j.cleaner.afterTest(j.record), j.save())
+}
+
+// progressLine describes the outcome of a test for a terminal or a log.
+func progressLine(n *results.Night, t *results.NightTest) string {
+	width := len(fmt.Sprint(len(n.Tests)))
+	line := fmt.Sprintf("%*d/%d  %s %-14s %s  %s\n", width, n.Ran(), len(n.Tests), t.Outcome.Mark(), t.Word(),
+		words.Printable(t.Title()), words.Duration(t.Took))
+	if t.Outcome != results.Valid && t.Outcome != results.Foreseen {
+		line += "        " + mask.Lines(words.OneLine(t.What())) + "\n"
+	}
+	if rate := t.Rate(); rate != "" {
+		line += "        reproduced " + rate + " times\n"
+	}
+	return line
 }
 
 const interruptedNote = "Interrupted: the result covers only the tests that ran until then."
@@ -373,20 +388,20 @@ func (j *job) close(interrupted bool) error {
 }
 
 // statusOf returns the exit status. A test in quarantine counts as passed, whatever its outcome.
-func statusOf(n *reports.Night, interrupted bool) harness.Status {
+func statusOf(n *results.Night, interrupted bool) harness.Status {
 	var all tally.Tally
 	for i := range n.Tests {
 		switch t := &n.Tests[i]; {
 		case t.Red():
 			all.Add(tally.Violation, 1)
-		case t.Outcome == reports.NotRun:
-		case t.Outcome == reports.Calm:
+		case t.Outcome == results.NotRun:
+		case t.Outcome == results.Calm:
 			all.Add(tally.Calm, 1)
 		case t.Quarantined():
 			all.Add(tally.Passed, 1)
-		case t.Outcome == reports.Failed:
+		case t.Outcome == results.Failed:
 			all.Add(tally.Failed, 1)
-		case t.Outcome == reports.Unknown || t.HasUndecidedFailure():
+		case t.Outcome == results.Unknown || t.HasUndecidedFailure():
 			// The user has asked for this very test, so no other one makes up for it.
 			all.Add(tally.Undecided, 1)
 			all.Obstruct(harness.StatusUnknown, t.Title()+" is undecided")

@@ -18,8 +18,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // world simulates runs with the verdicts that a test wants.
@@ -44,7 +44,7 @@ func always(verdict string) func(harness.Plan, int) string {
 }
 
 // run takes the time limit of the plan, and writes the files of a run directory that nightly runs read.
-func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+func (w *world) run(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
 	w.mu.Lock()
 	w.count[plan.Name]++
 	nth := w.count[plan.Name]
@@ -62,16 +62,16 @@ func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, e
 	w.mu.Unlock()
 	verdict := w.verdict(plan, nth)
 	if verdict == "nothing" {
-		return reports.NightRun{}, errors.New("no port is free")
+		return results.NightRun{}, errors.New("no port is free")
 	}
 	dir, err := rundir.NewTimeDirectory(plan.Runs, plan.Name, began)
 	if err != nil {
-		return reports.NightRun{}, err
+		return results.NightRun{}, err
 	}
 	id := filepath.Base(filepath.Dir(dir)) + filepath.Base(dir)
 	for _, name := range []string{"schedule.yaml", "history.jsonl", "report.html"} {
 		if err := os.WriteFile(filepath.Join(dir, name), bytes.Repeat([]byte("x"), 1000), 0o600); err != nil {
-			return reports.NightRun{}, err
+			return results.NightRun{}, err
 		}
 	}
 	effective := map[string]int{"kill": 1}
@@ -79,11 +79,11 @@ func (w *world) run(ctx context.Context, plan harness.Plan) (reports.NightRun, e
 		effective = nil
 	}
 	err = rundir.Facts{ID: id, Started: began}.Save(harness.Directory(dir))
-	return reports.NightRun{Path: plan.Name + "/" + filepath.Base(dir),
+	return results.NightRun{Path: plan.Name + "/" + filepath.Base(dir),
 		ID: id, Name: plan.Name, Started: began, Seed: plan.Seed, Verdict: verdict, By: []string{"linearizability"}, Faults: effective, PerSec: 1000}, err
 }
 
-func (w *world) night(ctx context.Context, text string, change ...func(*Options)) (*reports.Night, string) {
+func (w *world) night(ctx context.Context, text string, change ...func(*Options)) (*results.Night, string) {
 	w.t.Helper()
 	o := Options{Matrix: parsed(w.t, text), Runs: w.runs, Seed: 20261217, Parallel: 1, Run: w.run, Out: new(bytes.Buffer)}
 	for _, c := range change {
@@ -131,7 +131,7 @@ func parsed(t *testing.T, text string) *Matrix {
 }
 
 // only returns the test of a nightly run that has one.
-func only(t *testing.T, n *reports.Night) *reports.NightTest {
+func only(t *testing.T, n *results.Night) *results.NightTest {
 	t.Helper()
 	if len(n.Tests) != 1 {
 		t.Fatalf("%d tests", len(n.Tests))
@@ -144,13 +144,13 @@ const oneTest = "tests: [{systems: [raftnode], faults: [none]}]\n"
 func TestAFailureIsRepeatedWithItsSeedAndSchedule(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(plan harness.Plan, nth int) string {
-			if strings.HasSuffix(plan.Name, reports.Again) && nth%2 == 0 {
+			if strings.HasSuffix(plan.Name, results.Again) && nth%2 == 0 {
 				return "valid"
 			}
 			return "invalid"
 		})
 		n, _ := w.night(t.Context(), oneTest)
-		if test := only(t, n); test.Outcome != reports.Invalid || test.Rate() != "3 of 5" || n.Status != 1 {
+		if test := only(t, n); test.Outcome != results.Invalid || test.Rate() != "3 of 5" || n.Status != 1 {
 			t.Errorf("%s, again %s, status %d", test.Outcome, test.Rate(), n.Status)
 		}
 		for _, plan := range w.plans[1:] {
@@ -164,14 +164,14 @@ func TestAFailureIsRepeatedWithItsSeedAndSchedule(t *testing.T) {
 func TestAFailureOfTheHarnessIsRetried(t *testing.T) {
 	for name, c := range map[string]struct {
 		verdicts []string
-		want     reports.Outcome
+		want     results.Outcome
 		status   int
 		failed   int
 	}{
-		"once":             {[]string{"harness failed", "valid"}, reports.Valid, 0, 1},
-		"before it began":  {[]string{"nothing", "valid"}, reports.Valid, 0, 1},
-		"twice":            {[]string{"harness failed", "nothing"}, reports.Failed, 3, 2},
-		"then a violation": {[]string{"harness failed", "invalid"}, reports.Invalid, 1, 1},
+		"once":             {[]string{"harness failed", "valid"}, results.Valid, 0, 1},
+		"before it began":  {[]string{"nothing", "valid"}, results.Valid, 0, 1},
+		"twice":            {[]string{"harness failed", "nothing"}, results.Failed, 3, 2},
+		"then a violation": {[]string{"harness failed", "invalid"}, results.Invalid, 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -189,7 +189,7 @@ func TestARunWithoutItsFaultsIsNotValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, always("valid"))
 		n, _ := w.night(t.Context(), "tests: [{systems: [raftnode], faults: [maintenance]}]")
-		if test := only(t, n); test.Outcome != reports.Calm || n.Status != 2 {
+		if test := only(t, n); test.Outcome != results.Calm || n.Status != 2 {
 			t.Errorf("%s, status %d of a nightly run without other tests", test.Outcome, n.Status)
 		}
 		n, _ = w.night(t.Context(), "tests: [{systems: [raftnode], faults: [maintenance, none]}]")
@@ -222,7 +222,7 @@ func TestAQuarantineExpires(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, always("invalid"))
 			n, dir := w.night(t.Context(), oneTest+"quarantine: [{tests: 'raftnode-*', until: "+until+", issue: 'https://example.org/1'}]\n")
-			if test := only(t, n); n.Status != want || test.Outcome != reports.Invalid || (len(test.Again) == 0) != (want == 0) {
+			if test := only(t, n); n.Status != want || test.Outcome != results.Invalid || (len(test.Again) == 0) != (want == 0) {
 				t.Errorf("until %s: status %d, %s, repeated %d times", until, n.Status, test.Outcome, len(test.Again))
 			}
 			page, err := os.ReadFile(filepath.Join(dir, pageFile))
@@ -239,11 +239,11 @@ func TestAKnownBugIsSearchedWithOtherSeeds(t *testing.T) {
 		w := newWorld(t, func(_ harness.Plan, nth int) string {
 			return map[bool]string{true: "invalid", false: "valid"}[nth == 3]
 		})
-		if n, _ := w.night(t.Context(), known); only(t, n).Outcome != reports.Foreseen || n.Status != 0 || w.plans[2].Seed != w.plans[0].Seed+2 {
+		if n, _ := w.night(t.Context(), known); only(t, n).Outcome != results.Foreseen || n.Status != 0 || w.plans[2].Seed != w.plans[0].Seed+2 {
 			t.Errorf("%s, status %d after %d runs", n.Tests[0].Outcome, n.Status, len(w.plans))
 		}
 		w = newWorld(t, always("valid"))
-		if n, _ := w.night(t.Context(), known); only(t, n).Outcome != reports.Missed || n.Status != 1 || len(w.plans) < 5 {
+		if n, _ := w.night(t.Context(), known); only(t, n).Outcome != results.Missed || n.Status != 1 || len(w.plans) < 5 {
 			t.Errorf("%s, status %d after %d runs", n.Tests[0].Outcome, n.Status, len(w.plans))
 		}
 	})
@@ -315,11 +315,11 @@ func TestOnlyAnInterruptedNightlyRunWithTheSameMatrixCanBeResumed(t *testing.T) 
 }
 
 // killed simulates a nightly run that was killed during its only test. The run itself ended with a verdict.
-func (w *world) killed() *reports.NightRun {
+func (w *world) killed() *results.NightRun {
 	w.t.Helper()
 	var record []byte // during the run
 	n, dir := w.night(w.t.Context(), "repeat: 0\n"+oneTest, func(o *Options) {
-		o.Run = func(ctx context.Context, plan harness.Plan) (run reports.NightRun, err error) {
+		o.Run = func(ctx context.Context, plan harness.Plan) (run results.NightRun, err error) {
 			if record, err = os.ReadFile(filepath.Join(w.runs, nightsDir, "20000101T000000Z", recordFile)); err != nil {
 				w.t.Error(err)
 			}
@@ -349,7 +349,7 @@ func TestTheSummaryOfANightIsNotValidBeforeItsEnd(t *testing.T) {
 			}
 		}
 		w.night(t.Context(), many, func(o *Options) {
-			o.Run = func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+			o.Run = func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
 				wantSign("?")
 				return w.run(ctx, plan)
 			}
@@ -407,7 +407,7 @@ func TestASlowdownIsReportedAfterTwoNightlyRuns(t *testing.T) {
 		w := newWorld(t, always("valid"))
 		factor := 1.0
 		slowed := func(o *Options) {
-			o.Run = func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+			o.Run = func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
 				run, err := w.run(ctx, plan)
 				run.PerSec *= factor
 				return run, err
@@ -448,5 +448,13 @@ func TestTheSeedDeterminesTheOrder(t *testing.T) {
 	}
 	if first := names(1); first != names(1) || first == names(2) {
 		t.Error("the order does not follow from the seed")
+	}
+}
+
+func TestTheProgressOfANightShowsNoObviousSecret(t *testing.T) {
+	failed := results.NightTest{Name: "mine", Outcome: results.Failed, Why: "install: login --password swordfish"}
+	line := progressLine(&results.Night{Tests: []results.NightTest{failed}}, &failed)
+	if !strings.Contains(line, "install: login") || strings.Contains(line, "swordfish") {
+		t.Error(line)
 	}
 }

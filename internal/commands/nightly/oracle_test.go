@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -106,16 +107,16 @@ func (o *oracle) failureOf(bug *plantedBug) *recurrence.Identity {
 }
 
 // search stands for checker explore. Like that, it keeps only the first run of each kind of failure.
-func (o *oracle) search(_ context.Context, _ string, order searchOrder) (*reports.Exploration, error) {
+func (o *oracle) search(_ context.Context, _ string, order searchOrder) (*results.Exploration, error) {
 	dir, err := rundir.NewTimeDirectory(o.runs, rundir.SearchesName, time.Now())
-	e := &reports.Exploration{Dir: dir, Verdict: "valid", Rotation: order.after.Next()}
+	e := &results.Exploration{Dir: dir, Verdict: "valid", Rotation: order.after.Next()}
 	record := func(seed uint64, shown *recurrence.Identity) {
 		e.Tests++
 		e.Decided++
 		if shown == nil {
 			return
 		}
-		failure := reports.Failure{Kind: shown.Kind, Mechanism: shown.Mechanism, Title: "Lost write", Tests: 1}
+		failure := results.Failure{Kind: shown.Kind, Mechanism: shown.Mechanism, Title: "Lost write", Tests: 1}
 		if added := tally.CollectFailure(e, failure); added != nil {
 			order.plan.Seed = seed
 			run := o.writeRun(order.plan, "invalid")
@@ -171,14 +172,14 @@ func (o *oracle) morning() (headline string, named []int) {
 	}
 
 	failures := night.Tests[0].Failures
-	gone := lists.Filter(failures, func(f *reports.NightFailure) bool { return f.State == reports.FailureGone })
+	gone := lists.Filter(failures, func(f *results.NightFailure) bool { return f.State == results.FailureGone })
 	if len(gone) > 0 && !strings.Contains(night.Headline(), "gone") {
 		refute("the summary omits a failure that is gone")
 	}
 	for _, f := range gone {
 		o.gone[f.Culprit] = true
 	}
-	for _, f := range lists.Filter(failures, (*reports.NightFailure).WasSeen) {
+	for _, f := range lists.Filter(failures, (*results.NightFailure).WasSeen) {
 		run := harness.Directory(filepath.Join(o.runs, f.Run.Path))
 		facts, err := rundir.LoadFacts(run)
 		o.must(err)

@@ -18,8 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -33,12 +33,12 @@ const (
 // Process returns a runner that starts `checker run` for each plan. So each run has its own memory
 // limit for checkers, and a crash affects no other run.
 func Process(checker string) Runner {
-	return func(ctx context.Context, plan harness.Plan) (reports.NightRun, error) {
+	return func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
 		var id string
 		if newID, isOfNight := ctx.Value(newIDKey{}).(func() string); isOfNight {
 			id = newID()
 		}
-		own := reports.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: time.Now()}
+		own := results.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: time.Now()}
 		c := call{checker: checker, plan: plan, runID: id}
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
 		c.limit = plan.ReadyLimit + plan.TimeLimit + plan.Overtime + plan.Hold + endLimit(plan)
@@ -62,7 +62,7 @@ type call struct {
 	plan harness.Plan
 	keys []string
 	// after is the rotation of a search, and runID the ID of a run. Other commands have neither.
-	after *reports.Rotation
+	after *results.Rotation
 	runID string
 	// limit is the time after which the command is interrupted, as by Ctrl-C.
 	limit time.Duration
@@ -167,14 +167,14 @@ func environment() []string {
 
 // find returns a run that a night has begun. Only [Process] records the ID before the run has ended. Without it, the
 // run is the first with the name and the seed since the start.
-func find(runs string, made reports.Made) (reports.NightRun, bool) {
+func find(runs string, made results.Made) (results.NightRun, bool) {
 	dirs, _ := os.ReadDir(filepath.Join(runs, made.Name)) // not Glob: the path of the store may have special characters
 	for _, dir := range dirs {
 		digest, err := harness.LoadDigest(harness.Directory(filepath.Join(runs, made.Name, dir.Name())))
 		isAlike := made.ID == "" && digest.Seed == made.Seed && !digest.Started.Before(made.Started)
 		if err == nil && (isAlike || made.ID != "" && digest.ID == made.ID) {
-			return reports.NightRun{Path: made.Name + "/" + dir.Name(), Digest: digest}, true
+			return results.NightRun{Path: made.Name + "/" + dir.Name(), Digest: digest}, true
 		}
 	}
-	return reports.NightRun{}, false
+	return results.NightRun{}, false
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // program writes a shell script in the place of the checker.
@@ -83,7 +83,7 @@ for run in "1 other invalid" "2 $_CAPSIZE_RUN_ID valid"; do
 	mkdir -p "$dir"
 	printf '{"id": "%s", "seed": 7, "started": "2999-01-01T00:00:00Z", "verdict": "%s"}' $2 $3 >"$dir/digest.json"
 done`)
-	j := &job{Run: Process(checker), Runs: runs, dir: t.TempDir(), record: new(reports.Night)}
+	j := &job{Run: Process(checker), Runs: runs, dir: t.TempDir(), record: new(results.Night)}
 	if run := j.runPlan(t.Context(), planIn(runs)); run.Path != "some-test/2" || run.Verdict != "valid" {
 		t.Errorf("the night has taken %+v", run)
 	}

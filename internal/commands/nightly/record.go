@@ -1,7 +1,6 @@
 package nightly
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,12 +11,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/reports/trends"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/results/trends"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -29,7 +28,7 @@ const (
 // storedNight is the record of a nightly run, with the name of its directory.
 type storedNight struct {
 	name string
-	*reports.Night
+	*results.Night
 }
 
 // load reads the records of all nightly runs in a store, the latest last. It skips unreadable ones.
@@ -45,7 +44,7 @@ func loadWithDamaged(root string) (nights []storedNight, damaged []string, err e
 		return nil, nil, fmt.Errorf("read earlier nightly runs: %w", err)
 	}
 	for _, entry := range entries {
-		night := new(reports.Night)
+		night := new(results.Night)
 		err := rundir.ReadJSON(filepath.Join(root, nightsDir, entry.Name(), recordFile), night)
 		switch {
 		case err == nil && isIntact(night):
@@ -60,16 +59,16 @@ func loadWithDamaged(root string) (nights []storedNight, damaged []string, err e
 
 // withDamaged adds an empty record for each damaged one, so that the cleaner removes these nights in their turn.
 func withDamaged(nights []storedNight, damaged []string) []storedNight {
-	empty := lists.Map(damaged, func(name string) storedNight { return storedNight{name, new(reports.Night)} })
+	empty := lists.Map(damaged, func(name string) storedNight { return storedNight{name, new(results.Night)} })
 	all := slices.Concat(nights, empty)
 	slices.SortFunc(all, func(a, b storedNight) int { return cmp.Compare(a.name, b.name) })
 	return all
 }
 
 // isIntact reports whether a record that is valid JSON also has what every nightly run writes.
-func isIntact(night *reports.Night) bool {
-	return !night.Started.IsZero() && lists.All(night.Tests, func(t reports.NightTest) bool {
-		return lists.All(slices.Concat(t.Failures, t.Suspects), func(f *reports.NightFailure) bool {
+func isIntact(night *results.Night) bool {
+	return !night.Started.IsZero() && lists.All(night.Tests, func(t results.NightTest) bool {
+		return lists.All(slices.Concat(t.Failures, t.Suspects), func(f *results.NightFailure) bool {
 			return f != nil && len(f.Symptoms) > 0
 		})
 	})
@@ -80,8 +79,16 @@ func (j *job) saveRecord() error {
 	return writeRecord(j.dir, j.record)
 }
 
-func writeRecord(dir string, r *reports.Night) error {
+func writeRecord(dir string, r *results.Night) error {
 	return rundir.WriteJSON(filepath.Join(dir, recordFile), r)
+}
+
+// write writes all files, each atomically, so that they are valid if the checker is killed.
+func write(dir string, r *results.Night) error {
+	if err := writeRecord(dir, r); err != nil {
+		return err
+	}
+	return publish.Night(filepath.Join(dir, pageFile), r)
 }
 
 // save writes all files. Until the night has ended, they have the status of an interrupted one, because they are its
@@ -94,33 +101,8 @@ func (j *job) save() error {
 	return write(j.dir, j.record)
 }
 
-// write writes all files, each atomically, so that they are valid if the checker is killed.
-func write(dir string, r *reports.Night) error {
-	if err := writeRecord(dir, r); err != nil {
-		return err
-	}
-	contents := map[string][]byte{reports.StyleFile: reports.PageStyle()}
-	for name, write := range map[string]func(*bytes.Buffer) error{
-		pageFile:     func(b *bytes.Buffer) error { return reports.WriteNightHTML(b, r) },
-		"junit.xml":  func(b *bytes.Buffer) error { return reports.WriteNightJUnit(b, r) },
-		"summary.md": func(b *bytes.Buffer) error { return reports.WriteNightSummary(b, r) },
-	} {
-		var b bytes.Buffer
-		if err := write(&b); err != nil {
-			return fmt.Errorf("write %s: %w", name, err)
-		}
-		contents[name] = b.Bytes()
-	}
-	for name, data := range contents {
-		if err := files.WriteFile(filepath.Join(dir, name), data); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // addRun records a run, so that later nightly runs know it even if the checker is killed. It returns its index.
-func (j *job) addRun(made reports.Made) int {
+func (j *job) addRun(made results.Made) int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.record.Made = append(j.record.Made, made)
@@ -129,7 +111,7 @@ func (j *job) addRun(made reports.Made) int {
 }
 
 // updateRun records what is known of the run with an index.
-func (j *job) updateRun(index int, run reports.NightRun) {
+func (j *job) updateRun(index int, run results.NightRun) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	m := &j.record.Made[index]
@@ -141,7 +123,7 @@ func (j *job) updateRun(index int, run reports.NightRun) {
 
 // findRuns completes the records of runs that were in progress when their nightly run was killed. They end and are
 // judged without it.
-func findRuns(root string, night *reports.Night) {
+func findRuns(root string, night *results.Night) {
 	for i := range night.Made {
 		m := &night.Made[i]
 		if m.Verdict != "" {
@@ -157,17 +139,17 @@ func findRuns(root string, night *reports.Night) {
 const maxEarlier = 20
 
 // before returns the outcomes of a test in earlier nightly runs, the latest last.
-func before(nights []storedNight, name string) []reports.Outcome {
-	var list []reports.Outcome
+func before(nights []storedNight, name string) []results.Outcome {
+	var list []results.Outcome
 	for _, night := range nights {
 		if night.PullRequest {
 			continue
 		}
-		var worst reports.Outcome
+		var worst results.Outcome
 		for i := range night.Tests {
 			// Of several repetitions, a failed one counts.
-			if t := &night.Tests[i]; t.Name == name && t.Outcome != reports.NotRun && t.Outcome != reports.Failed &&
-				(worst == "" || worst == reports.Valid) {
+			if t := &night.Tests[i]; t.Name == name && t.Outcome != results.NotRun && t.Outcome != results.Failed &&
+				(worst == "" || worst == results.Valid) {
 				worst = t.Outcome
 			}
 		}
@@ -207,7 +189,7 @@ func (j *job) compare() error {
 
 // compare finds measurements that were worse in a nightly run and the one before than in those
 // before them. Only nightly runs on the same machine with the same parallelism count.
-func compare(r *reports.Night, nights []storedNight) {
+func compare(r *results.Night, nights []storedNight) {
 	alike := lists.Filter(nights, func(night storedNight) bool {
 		return night.Machine == r.Machine && night.Parallel == r.Parallel && !night.PullRequest
 	})
@@ -222,7 +204,7 @@ func compare(r *reports.Night, nights []storedNight) {
 		last := len(earlier) - 1
 		worse, of := trends.Lately(m.better, samples(r, m.of), earlier[last], earlier[:last])
 		for _, change := range worse {
-			r.Worse = append(r.Worse, reports.Worse{What: m.what, Change: change})
+			r.Worse = append(r.Worse, results.Worse{What: m.what, Change: change})
 		}
 		judged = max(judged, of)
 	}
@@ -236,10 +218,10 @@ func compare(r *reports.Night, nights []storedNight) {
 }
 
 // samples returns the measurements of valid runs. Others may have ended early.
-func samples(n *reports.Night, of func(*rundir.Digest) float64) []trends.Sample {
+func samples(n *results.Night, of func(*rundir.Digest) float64) []trends.Sample {
 	var list []trends.Sample
 	for i := range n.Tests {
-		if t := &n.Tests[i]; t.Outcome == reports.Valid && t.Run != nil {
+		if t := &n.Tests[i]; t.Outcome == results.Valid && t.Run != nil {
 			list = append(list, trends.Sample{System: t.System, Series: t.Workload, Test: t.Name, Value: of(&t.Run.Digest)})
 		}
 	}

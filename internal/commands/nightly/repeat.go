@@ -10,14 +10,15 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file repeats the test of a failure with its variants, and decides whether the failure is gone.
@@ -35,14 +36,14 @@ const (
 )
 
 // passesNeeded returns how many tests must pass in a row to show that a failure is gone.
-func passesNeeded(f *reports.NightFailure) int {
+func passesNeeded(f *results.NightFailure) int {
 	return recurrence.Counts{Failed: f.Failed, Passed: f.Tried - f.Failed}.PassesNeeded()
 }
 
 // wanted returns a failure as its repetitions look for it.
-func wanted(f *reports.NightFailure) recurrence.Failure {
+func wanted(f *results.NightFailure) recurrence.Failure {
 	return recurrence.Failure{
-		Symptoms:  lists.Map(f.Symptoms, func(s reports.Symptom) recurrence.Identity { return recurrence.Identity(s) }),
+		Symptoms:  lists.Map(f.Symptoms, func(s results.Symptom) recurrence.Identity { return recurrence.Identity(s) }),
 		HadFaults: f.Test.HasFaults, LostChecks: f.Test.LostChecks, Known: f.Test.Known,
 	}
 }
@@ -51,7 +52,7 @@ func wanted(f *reports.NightFailure) recurrence.Failure {
 type repetition struct {
 	recurrence.Counts
 	// shownBy is one of the tests that have shown the failure, or nil.
-	shownBy *reports.NightFailure
+	shownBy *results.NightFailure
 	// others has the failures with other symptoms.
 	others []otherFailure
 	// accepted is an entry of the known findings that accepts the failure, and that its run did not have.
@@ -62,11 +63,11 @@ type repetition struct {
 
 // otherFailure is a failure in the tests of another one, with the number of those tests.
 type otherFailure struct {
-	*reports.NightFailure
+	*results.NightFailure
 	tests int
 }
 
-func (r *repetition) addKnown(of *reports.NightFailure, counts []known.Count) {
+func (r *repetition) addKnown(of *results.NightFailure, counts []known.Count) {
 	for _, met := range known.Occurred(counts) {
 		if !slices.Contains(of.Test.Known, entryOf(met)) && accepts(met, of) {
 			r.accepted = entryOf(met)
@@ -75,11 +76,11 @@ func (r *repetition) addKnown(of *reports.NightFailure, counts []known.Count) {
 }
 
 // accepts reports whether an entry that has occurred matches a finding of a failure's run, or another of its symptoms.
-func accepts(met known.Count, f *reports.NightFailure) bool {
-	symptoms := lists.Map(f.Symptoms, func(s reports.Symptom) reports.SavedFinding {
-		return reports.SavedFinding{Kind: known.KindOf(s.Kind), Title: f.Title, Text: s.Exit + "\n" + f.LikelyCause}
+func accepts(met known.Count, f *results.NightFailure) bool {
+	symptoms := lists.Map(f.Symptoms, func(s results.Symptom) results.SavedFinding {
+		return results.SavedFinding{Kind: known.KindOf(s.Kind), Title: f.Title, Text: s.Exit + "\n" + f.LikelyCause}
 	})
-	return slices.ContainsFunc(slices.Concat(f.Test.Findings, symptoms), func(own reports.SavedFinding) bool {
+	return slices.ContainsFunc(slices.Concat(f.Test.Findings, symptoms), func(own results.SavedFinding) bool {
 		if met.Kind == known.Any {
 			// Such an entry matches every finding, so only its example says which bug it has accepted.
 			return slices.Equal(loglines.Words(met.Example), loglines.Words(own.Title))
@@ -89,7 +90,7 @@ func accepts(met known.Count, f *reports.NightFailure) bool {
 }
 
 // searchTest runs a search of the variants of a failure's test.
-func (k *tracker) searchTest(ctx context.Context, test reports.SavedTest, o searchOrder) (*reports.Exploration, error) {
+func (k *tracker) searchTest(ctx context.Context, test results.SavedTest, o searchOrder) (*results.Exploration, error) {
 	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
 	if err != nil {
 		return nil, err
@@ -105,27 +106,27 @@ func (k *tracker) searchTest(ctx context.Context, test reports.SavedTest, o sear
 
 // runVariants runs up to count variants of a failure's test, with seeds that no earlier night has used for it. A count
 // of 0 runs the unchanged test instead. What they show is added to r.
-func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, count int, end time.Time, r *repetition) {
+func (k *tracker) runVariants(ctx context.Context, f *results.NightFailure, count int, end time.Time, r *repetition) {
 	order := searchOrder{budget: max(time.Until(end), repeat.MinTime), variants: max(count, 1)}
 	if count > 0 {
 		order.shard = Shard{f.Test.Series%variantSeries + 1, variantSeries}
 		f.Test.Series++
 	}
-	order.after = &reports.Rotation{Reported: f.Symptoms}
+	order.after = &results.Rotation{Reported: f.Symptoms}
 	if f.Symptoms[0].Kind != recurrence.NoStart {
 		// The symptoms of other bugs must not end the variants.
-		order.after.Reported = k.symptoms(func(other *reports.NightFailure) bool {
+		order.after.Reported = k.symptoms(func(other *results.NightFailure) bool {
 			return other != f && other.Symptoms[0].Kind != recurrence.NoStart
 		})
 	}
 	// A failure that waits for its bisection need only be seen, because the time is better spent on the commits.
-	order.stops = f.Good != "" && f.State == reports.FailureUndecided && r.shownBy == nil
+	order.stops = f.Good != "" && f.State == results.FailureUndecided && r.shownBy == nil
 	found, err := k.searchTest(ctx, f.Test, order)
 	if err != nil {
 		r.doubt = err.Error()
 		return
 	}
-	if count == 0 && f.State == reports.FailureUndecided {
+	if count == 0 && f.State == results.FailureUndecided {
 		f.Run = loadRun(harness.Directory(found.Latest)) // so that the summary can say how to repeat it
 	}
 	r.addKnown(f, found.Known)
@@ -151,14 +152,14 @@ func (k *tracker) runVariants(ctx context.Context, f *reports.NightFailure, coun
 }
 
 // belongsToAnother reports whether a failure in the tests of an earlier one is known as that of another bug.
-func (k *tracker) belongsToAnother(f, shown *reports.NightFailure) bool {
-	isOwner := func(other *reports.NightFailure) bool { return other.IsOpen() && hasShown(other, shown.Shown()) }
-	return f.State == reports.FailureUndecided && !isOwner(f) && slices.ContainsFunc(k.record.Failures, isOwner)
+func (k *tracker) belongsToAnother(f, shown *results.NightFailure) bool {
+	isOwner := func(other *results.NightFailure) bool { return other.IsOpen() && hasShown(other, shown.Shown()) }
+	return f.State == results.FailureUndecided && !isOwner(f) && slices.ContainsFunc(k.record.Failures, isOwner)
 }
 
 // repeat runs the test of an earlier failure and then its variants, until end. It does not declare the failure gone,
 // because the night may still find it.
-func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.Time) {
+func (k *tracker) repeat(ctx context.Context, f *results.NightFailure, end time.Time) {
 	defer k.during("repeating an earlier failure: %s", f.Title)()
 	var r repetition
 	k.runVariants(ctx, f, 0, end, &r)
@@ -178,7 +179,7 @@ func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.
 		f.Failed += r.Failed
 		f.Tried += r.Decided()
 	case r.accepted != "":
-		f.State = reports.FailureDropped
+		f.State = results.FailureDropped
 		f.Why = "a new entry of the known findings accepts it: " + r.accepted
 	case r.doubt == "" && r.Passed > 0:
 		f.IdleNights = 0
@@ -189,7 +190,7 @@ func (k *tracker) repeat(ctx context.Context, f *reports.NightFailure, end time.
 	case len(r.others) > 0:
 		f.Why = "its tests have failed in other ways"
 	default:
-		f.Why = "its repetitions show nothing: " + text.Short(reports.Lines(cmp.Or(r.doubt, "none was decided")), maxReason)
+		f.Why = "its repetitions show nothing: " + text.Short(mask.Lines(cmp.Or(r.doubt, "none was decided")), maxReason)
 		k.about(f).isIdle = true
 	}
 	for _, other := range r.others {
@@ -202,10 +203,10 @@ const maxReason = 300
 
 // confirm records that this night has seen an earlier failure again, in the run of found. That stands unless
 // [tracker.follow] shows that found is another bug.
-func (k *tracker) confirm(f, found *reports.NightFailure) {
+func (k *tracker) confirm(f, found *results.NightFailure) {
 	k.about(f).reunion = &reunion{before: *f, found: found}
-	k.say("%s: %s", reports.FailureRemains, f.Title)
-	f.State = reports.FailureRemains
+	k.say("%s: %s", results.FailureRemains, f.Title)
+	f.State = results.FailureRemains
 	f.Why = ""
 	f.Run = found.Run
 	f.Tonight = found.Shown()

@@ -9,17 +9,17 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // result is the result of a test, with all its runs.
 type result struct {
-	outcome reports.Outcome
+	outcome results.Outcome
 	why     string
-	run     *reports.NightRun
-	again   []reports.NightRun
-	failed  []reports.NightRun
+	run     *results.NightRun
+	again   []results.NightRun
+	failed  []results.NightRun
 	took    time.Duration
 }
 
@@ -35,7 +35,7 @@ func (j *job) runTest(ctx context.Context, index int) (r result) {
 	if ctx.Err() != nil {
 		return r.interrupted()
 	} else if err != nil {
-		return result{outcome: reports.Failed, why: err.Error()}
+		return result{outcome: results.Failed, why: err.Error()}
 	}
 	defer k.save()
 	if t.fillsNight {
@@ -67,7 +67,7 @@ func (j *job) endOfShare() time.Time {
 }
 
 // directoryOf returns the directory of a run that has one.
-func (j *job) directoryOf(run *reports.NightRun) harness.Directory {
+func (j *job) directoryOf(run *results.NightRun) harness.Directory {
 	return harness.Directory(filepath.Join(j.Runs, filepath.FromSlash(run.Path)))
 }
 
@@ -76,17 +76,17 @@ func (j *job) directoryOf(run *reports.NightRun) harness.Directory {
 func (k *tracker) runSingle(ctx context.Context) result {
 	j := k.job
 	r := j.runSingle(ctx, k.test)
-	if r.outcome == reports.Invalid && k.isActive() {
+	if r.outcome == results.Invalid && k.isActive() {
 		// After an error the outcome of the test still counts.
 		if f, err := failureOfRun(j.directoryOf(r.run)); err == nil && !k.isFollowedElsewhere(f) {
 			k.note(f)
 		}
 	}
-	if r.outcome == reports.Invalid && !k.record.Quarantined() {
+	if r.outcome == results.Invalid && !k.record.Quarantined() {
 		r.repeat(ctx, j, k.test)
 	}
 	k.examine(ctx, j.endOfShare(), true)
-	if r.outcome == reports.Failed && len(r.failed) > 0 && r.failed[0].Path != "" {
+	if r.outcome == results.Failed && len(r.failed) > 0 && r.failed[0].Path != "" {
 		r.why += k.traceStart(ctx, j.directoryOf(&r.failed[0]), j.endOfShare())
 	}
 	return r
@@ -95,8 +95,8 @@ func (k *tracker) runSingle(ctx context.Context) result {
 // withFailures makes a result invalid if only a repetition has shown a failure in this night.
 func (k *tracker) withFailures(r result) result {
 	for _, f := range k.record.Failures {
-		if r.outcome != reports.Invalid && k.isActive() && f.WasSeen() {
-			r.outcome, r.why, r.run = reports.Invalid, f.Title, f.Run
+		if r.outcome != results.Invalid && k.isActive() && f.WasSeen() {
+			r.outcome, r.why, r.run = results.Invalid, f.Title, f.Run
 		}
 	}
 	return r
@@ -114,24 +114,24 @@ func (j *job) runSingle(ctx context.Context, t Test) (r result) {
 			return r.interrupted()
 		}
 		if r.run == nil {
-			r.outcome = reports.Failed
+			r.outcome = results.Failed
 			return r
 		}
 		plan.Seed++
-		if t.Expect != reports.ExpectInvalid || r.detected(t.By) || time.Since(started) > t.Within ||
+		if t.Expect != results.ExpectInvalid || r.detected(t.By) || time.Since(started) > t.Within ||
 			!j.fits(plan.TimeLimit) {
 			break
 		}
 	}
 	switch {
-	case t.Expect == reports.ExpectInvalid && !r.detected(t.By):
-		r.outcome = reports.Missed
-	case t.Expect != reports.ExpectValid && r.run.Verdict == string(checkers.Invalid):
-		r.outcome = reports.Foreseen
+	case t.Expect == results.ExpectInvalid && !r.detected(t.By):
+		r.outcome = results.Missed
+	case t.Expect != results.ExpectValid && r.run.Verdict == string(checkers.Invalid):
+		r.outcome = results.Foreseen
 	case r.run.Verdict == string(checkers.Valid) && !t.Plan.Faultless() && len(r.run.Faults) == 0:
-		r.outcome = reports.Calm
+		r.outcome = results.Calm
 	default:
-		r.outcome = reports.Outcome(r.run.Verdict)
+		r.outcome = results.Outcome(r.run.Verdict)
 	}
 	return r
 }
@@ -168,11 +168,11 @@ func (r *result) attempt(ctx context.Context, j *job, plan harness.Plan) {
 
 // foundViolation returns a run of the same plan that found a violation after its nightly run was killed. Another run
 // could miss the violation. Runs with other verdicts are repeated, since they may be incomplete.
-func (j *job) foundViolation(plan *harness.Plan) *reports.NightRun {
+func (j *job) foundViolation(plan *harness.Plan) *results.NightRun {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, made := range j.record.Made {
-		recorded := slices.ContainsFunc(j.record.Tests, func(t reports.NightTest) bool {
+		recorded := slices.ContainsFunc(j.record.Tests, func(t results.NightTest) bool {
 			return t.Run != nil && t.Run.Path == made.Path
 		})
 		if !j.Resume || recorded || made.Name != plan.Name || made.Seed != plan.Seed ||
@@ -188,12 +188,12 @@ func (j *job) foundViolation(plan *harness.Plan) *reports.NightRun {
 }
 
 // runPlan performs a run. An error is a failure of the harness.
-func (j *job) runPlan(ctx context.Context, plan harness.Plan) reports.NightRun {
+func (j *job) runPlan(ctx context.Context, plan harness.Plan) results.NightRun {
 	started := time.Now()
-	index := j.addRun(reports.Made{Name: plan.Name, Seed: plan.Seed, Started: started})
+	index := j.addRun(results.Made{Name: plan.Name, Seed: plan.Seed, Started: started})
 	newID := func() string {
 		id := rundir.NewID(started)
-		j.updateRun(index, reports.NightRun{ID: id})
+		j.updateRun(index, results.NightRun{ID: id})
 		return id
 	}
 	run, err := j.Run(context.WithValue(ctx, newIDKey{}, newID), plan)
@@ -213,7 +213,7 @@ func (j *job) runPlan(ctx context.Context, plan harness.Plan) reports.NightRun {
 func (r *result) repeat(ctx context.Context, j *job, t Test) {
 	plan := t.Plan
 	plan.Runs, plan.Seed = j.Runs, r.run.Seed
-	plan.Name += reports.Again
+	plan.Name += results.Again
 	planned := j.directoryOf(r.run).Schedule()
 	if files.Exists(planned) {
 		plan.Schedule = planned

@@ -18,11 +18,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file turns a failed run into a failure with a test that a later night can repeat in another checkout.
@@ -45,10 +45,10 @@ const (
 )
 
 // failureOfSearch returns a failure of a search, with its run and its test but without a state.
-func failureOfSearch(f reports.Failure) *reports.NightFailure {
+func failureOfSearch(f results.Failure) *results.NightFailure {
 	dir := harness.Directory(filepath.Dir(f.Report))
-	failure := &reports.NightFailure{
-		Title: f.Title, LikelyCause: f.LikelyCause, LookAt: f.LookAt, Symptoms: []reports.Symptom{f.Symptom()},
+	failure := &results.NightFailure{
+		Title: f.Title, LikelyCause: f.LikelyCause, LookAt: f.LookAt, Symptoms: []results.Symptom{f.Symptom()},
 		Run: loadRun(dir), Release: f.Release,
 	}
 	// Without its test the failure still counts, and the next night says that it cannot repeat it.
@@ -57,7 +57,7 @@ func failureOfSearch(f reports.Failure) *reports.NightFailure {
 }
 
 // failureOfRun is like [failureOfSearch] for a single run that is invalid.
-func failureOfRun(dir harness.Directory) (*reports.NightFailure, error) {
+func failureOfRun(dir harness.Directory) (*results.NightFailure, error) {
 	judgement, run, err := harness.Redraw(dir)
 	if err != nil {
 		return nil, err
@@ -70,37 +70,37 @@ func failureOfRun(dir harness.Directory) (*reports.NightFailure, error) {
 	f := tally.FailureOf(judgement, violation)
 	f.Title = judgement.Title
 	f.Report = dir.Report()
-	f.LikelyCause = reports.Lines(cause.Text)
+	f.LikelyCause = mask.Lines(cause.Text)
 	f.LookAt = cause.Advice()
 	f.Mechanism = string(cause.Mechanism)
 	return failureOfSearch(f), nil
 }
 
 // loadRun returns the run in a directory of the store, or nil if it cannot be read.
-func loadRun(dir harness.Directory) *reports.NightRun {
+func loadRun(dir harness.Directory) *results.NightRun {
 	digest, err := harness.LoadDigest(dir)
 	if err != nil {
 		return nil
 	}
 	digest.Measures = rundir.Measures{} // tests of different nights cannot be compared
 	path := filepath.Base(filepath.Dir(string(dir))) + "/" + filepath.Base(string(dir))
-	return &reports.NightRun{Path: path, Digest: digest}
+	return &results.NightRun{Path: path, Digest: digest}
 }
 
 // saveTest returns the test of a run.
-func saveTest(dir harness.Directory) (reports.SavedTest, error) {
+func saveTest(dir harness.Directory) (results.SavedTest, error) {
 	plan, planErr := harness.LoadPlan(dir.Plan())
 	outcome, outcomeErr := trial.LoadOutcome(dir)
 	if err := errors.Join(planErr, outcomeErr); err != nil {
-		return reports.SavedTest{}, err
+		return results.SavedTest{}, err
 	}
 	plan.Settings = mask.Words(plan.Settings)
 	text, err := encodeOwnKeys(plan)
 	if err != nil {
-		return reports.SavedTest{}, err
+		return results.SavedTest{}, err
 	}
 	failure := outcome.Failure()
-	test := reports.SavedTest{
+	test := results.SavedTest{
 		Plan: string(text) + encodeRelease(plan), HasFaults: failure.HadFaults, LostChecks: failure.LostChecks,
 		Known: lists.Map(outcome.Judgement.Known, entryOf), Findings: saveFindings(outcome.Judgement.Results),
 	}
@@ -110,10 +110,10 @@ func saveTest(dir harness.Directory) (reports.SavedTest, error) {
 	// The random faults of a seed depend on the machine, so the test has its steps.
 	steps, err := os.ReadFile(dir.Schedule())
 	if err != nil {
-		return reports.SavedTest{}, err
+		return results.SavedTest{}, err
 	}
 	if len(steps) > maxScheduleBytes {
-		return reports.SavedTest{}, fmt.Errorf("%s is too large for the record", dir.Schedule())
+		return results.SavedTest{}, fmt.Errorf("%s is too large for the record", dir.Schedule())
 	}
 	test.Schedule = string(steps)
 	return test, nil
@@ -126,10 +126,10 @@ func encodeOwnKeys(plan harness.Plan) ([]byte, error) {
 }
 
 // saveFindings returns the first violations of a run.
-func saveFindings(results []checkers.Result) []reports.SavedFinding {
-	open := lists.Filter(checkers.Reported(nil, results...), func(f checkers.Finding) bool { return f.Excuse == nil })
-	return mask.Record(lists.Map(open[:min(len(open), maxFindings)], func(f checkers.Finding) reports.SavedFinding {
-		return reports.SavedFinding{
+func saveFindings(checked []checkers.Result) []results.SavedFinding {
+	open := lists.Filter(checkers.Reported(nil, checked...), func(f checkers.Finding) bool { return f.Excuse == nil })
+	return mask.Record(lists.Map(open[:min(len(open), maxFindings)], func(f checkers.Finding) results.SavedFinding {
+		return results.SavedFinding{
 			Kind: f.Kind, Title: f.Title, Text: fmt.Sprintf("%.*s", maxFindingText, mask.Text(f.KnownText())),
 			IsLiveness: f.Class == checkers.ClassLiveness,
 		}
@@ -139,9 +139,9 @@ func saveFindings(results []checkers.Result) []reports.SavedFinding {
 func entryOf(c known.Count) string { return c.Entry.String() }
 
 // restoreTest returns the plan of a saved test for the system of tonight's plan, and writes its schedule to dir.
-func restoreTest(test reports.SavedTest, tonight harness.Plan, dir harness.Directory) (harness.Plan, error) {
+func restoreTest(test results.SavedTest, tonight harness.Plan, dir harness.Directory) (harness.Plan, error) {
 	plan := tonight
-	plan.Name += reports.Again
+	plan.Name += results.Again
 	plan.Schedule = ""
 	if test.Plan == "" {
 		return plan, errors.New("the record does not have it")

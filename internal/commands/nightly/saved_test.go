@@ -7,12 +7,12 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestARecordChoosesNoPrograms(t *testing.T) {
 	tonight := harness.DefaultPlan()
-	test := reports.SavedTest{Plan: "{seed: 7, node-binary: other, system-file: other.yaml, <<: {node-env: [A=b]}}"}
+	test := results.SavedTest{Plan: "{seed: 7, node-binary: other, system-file: other.yaml, <<: {node-env: [A=b]}}"}
 	plan, err := restoreTest(test, tonight, harness.Directory(t.TempDir()))
 	if err != nil || plan.Seed != 7 || plan.NodeBinary+plan.SystemFile != "" || len(plan.NodeEnv) > 0 {
 		t.Errorf("got %+v and %v", plan, err)
@@ -38,7 +38,7 @@ func TestAFailureKeepsItsReleaseUnlessTheNightChoosesOne(t *testing.T) {
 		{"system-version: v2.0.0-20250101000000-0123456789ab", "", ""},
 	} {
 		plan.SystemVersion = c.tonight
-		restored, err := restoreTest(reports.SavedTest{Plan: c.saved}, plan, harness.Directory(t.TempDir()))
+		restored, err := restoreTest(results.SavedTest{Plan: c.saved}, plan, harness.Directory(t.TempDir()))
 		if err != nil || restored.SystemVersion != c.want {
 			t.Errorf("%+v has the release %q: %v", c, restored.SystemVersion, err)
 		}
@@ -67,16 +67,16 @@ func TestASecretSettingComesFromTheNightAndNotFromTheRecord(t *testing.T) {
 }
 
 func TestOnlyAnEntryForItsOwnSymptomsAcceptsAFailure(t *testing.T) {
-	f := &reports.NightFailure{
-		Title: "Unexpected exit on n1", Symptoms: []reports.Symptom{{Kind: "crash"}, {Kind: "lost-write"}},
+	f := &results.NightFailure{
+		Title: "Unexpected exit on n1", Symptoms: []results.Symptom{{Kind: "crash"}, {Kind: "lost-write"}},
 	}
-	f.Test.Findings = []reports.SavedFinding{{Kind: "crash", Title: f.Title, Text: "panic: term 7 is late"}}
-	stall := &reports.NightFailure{}
-	stall.Test.Findings = []reports.SavedFinding{{Kind: "no-recovery", Title: "No recovery", IsLiveness: true}}
+	f.Test.Findings = []results.SavedFinding{{Kind: "crash", Title: f.Title, Text: "panic: term 7 is late"}}
+	stall := &results.NightFailure{}
+	stall.Test.Findings = []results.SavedFinding{{Kind: "no-recovery", Title: "No recovery", IsLiveness: true}}
 	for _, c := range []struct {
 		entry   known.Entry
 		example string
-		of      *reports.NightFailure
+		of      *results.NightFailure
 		want    bool
 	}{
 		{known.Entry{Kind: "panic", Match: `term \d+ is late`}, "", f, true},

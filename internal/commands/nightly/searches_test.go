@@ -13,16 +13,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // searched runs a nightly run, and makes its first test a search that has found that test's run.
-func (w *world) searched(matrix string, change ...func(*Options)) *reports.NightTest {
+func (w *world) searched(matrix string, change ...func(*Options)) *results.NightTest {
 	n, dir := w.night(w.t.Context(), matrix, change...)
 	test := &n.Tests[0]
 	report := harness.Directory(filepath.Join(w.runs, test.Run.Path)).Report()
-	e := &reports.Exploration{Started: n.Started, Failures: []reports.Failure{{First: report, Report: report}}}
+	e := &results.Exploration{Started: n.Started, Failures: []results.Failure{{First: report, Report: report}}}
 	var err error
 	e.Dir, err = rundir.NewTimeDirectory(w.runs, rundir.SearchesName, n.Started)
 	test.Search = rundir.SearchesName + "/" + filepath.Base(e.Dir)
@@ -79,12 +79,12 @@ func TestTheSummaryCountsEachKnownFindingThatOccurred(t *testing.T) {
 	stale := known.Count{Kind: "stale-read", Count: 2}
 	named := known.Count{Kind: "crash", Match: "panic", Name: "ticket 123", Count: 1}
 	absent := known.Count{Kind: "lost-write"}
-	searches := []*reports.Exploration{{Known: []known.Count{stale, absent}}, {Known: []known.Count{stale, named}}}
+	searches := []*results.Exploration{{Known: []known.Count{stale, absent}}, {Known: []known.Count{stale, named}}}
 	want := "; known findings: ticket 123 in 1 test, {kind: stale-read} in 4 tests"
 	if got := describeAccepted(searches); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	if got := describeAccepted([]*reports.Exploration{{Known: []known.Count{absent}}}); got != "" {
+	if got := describeAccepted([]*results.Exploration{{Known: []known.Count{absent}}}); got != "" {
 		t.Errorf("without an occurrence: %q", got)
 	}
 }

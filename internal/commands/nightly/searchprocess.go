@@ -14,7 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // A searchOrder describes a search of a night.
@@ -24,7 +24,7 @@ type searchOrder struct {
 	budget, shrink time.Duration
 	parallel       int // 0: as many tests as the machine allows
 	// after is what earlier searches have tried. It is empty for variants.
-	after *reports.Rotation
+	after *results.Rotation
 	// variants is the number of variants of the plan that replace all other tests, and shard selects their seeds.
 	// Without a shard, the first one is the unchanged test.
 	variants int
@@ -33,15 +33,15 @@ type searchOrder struct {
 	stops bool
 	// say gets its lines of progress, and interim its results so far. Both may be nil.
 	say     func(line string)
-	interim func(*reports.Exploration)
+	interim func(*results.Exploration)
 }
 
 // search runs a search, and records the runs that it has kept, so that the cleaner knows them.
-func (j *job) search(ctx context.Context, order searchOrder) (*reports.Exploration, error) {
+func (j *job) search(ctx context.Context, order searchOrder) (*results.Exploration, error) {
 	if j.record.Parallel > 1 || j.Matrix.searched == nil {
 		order.parallel = processorsPerRun
 	}
-	order.after = cmp.Or(order.after, new(reports.Rotation))
+	order.after = cmp.Or(order.after, new(results.Rotation))
 	found, err := j.runSearch(ctx, j.Checker, order)
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 	}
 	for _, report := range lists.Union(kept, nil) {
 		if run := loadRun(harness.Directory(filepath.Dir(report))); run != nil && filepath.IsAbs(report) {
-			j.addRun(reports.Made{
+			j.addRun(results.Made{
 				Path: run.Path, ID: run.ID, Name: run.Name, Seed: run.Seed, Started: run.Started, Verdict: run.Verdict,
 			})
 		}
@@ -73,10 +73,10 @@ func (j *job) search(ctx context.Context, order searchOrder) (*reports.Explorati
 }
 
 // searchInProcess runs a search in a process of its own.
-func searchInProcess(ctx context.Context, checker string, order searchOrder) (*reports.Exploration, error) {
+func searchInProcess(ctx context.Context, checker string, order searchOrder) (*results.Exploration, error) {
 	c := call{checker: checker, plan: order.plan, keys: order.fixed, after: order.after, say: order.say}
 	c.limit = 2*order.budget + 2*endLimit(order.plan)
-	isResult := func(e *reports.Exploration) bool {
+	isResult := func(e *results.Exploration) bool {
 		if e.InProgress && order.interim != nil {
 			order.interim(e)
 		}

@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // This file keeps the violations that a search could neither count nor excuse, and tries them again.
 
 // noteSuspect adds a suspect of a search, unless the test has a failure or a suspect like it.
-func (k *tracker) noteSuspect(suspect reports.Failure) {
+func (k *tracker) noteSuspect(suspect results.Failure) {
 	found := failureOfSearch(suspect)
 	if i := slices.IndexFunc(k.record.Failures, found.Resembles); i >= 0 && k.record.Failures[i].IsOpen() {
 		k.about(k.record.Failures[i]).isSuspected = true
@@ -26,7 +26,7 @@ func (k *tracker) noteSuspect(suspect reports.Failure) {
 		f.Test.Known = nil // so that any entry which turns out to explain it accepts it
 		k.record.Suspects = append(k.record.Suspects, f)
 	}
-	f.State = reports.FailureSuspected
+	f.State = results.FailureSuspected
 	f.Why = suspect.Doubt
 	f.Run = found.Run
 	f.IdleNights = 0
@@ -35,8 +35,8 @@ func (k *tracker) noteSuspect(suspect reports.Failure) {
 }
 
 // adoptSuspects gives a new failure the age of the suspects that it has decided, and removes them.
-func (k *tracker) adoptSuspects(f *reports.NightFailure) {
-	k.record.Suspects = slices.DeleteFunc(k.record.Suspects, func(suspect *reports.NightFailure) bool {
+func (k *tracker) adoptSuspects(f *results.NightFailure) {
+	k.record.Suspects = slices.DeleteFunc(k.record.Suspects, func(suspect *results.NightFailure) bool {
 		isSame := suspect.Resembles(f) || sharesKind(suspect, f)
 		if isSame && suspect.Since.Before(f.Since) {
 			f.Since = suspect.Since
@@ -51,7 +51,7 @@ func (k *tracker) adoptSuspects(f *reports.NightFailure) {
 // becomes a failure if one of them has a violation that counts. It is forgotten if a known finding explains it, or
 // after [maxIdleNights] nights without it.
 func (k *tracker) retrySuspects(ctx context.Context, end time.Time) {
-	waiting := lists.Filter(k.record.Suspects, func(f *reports.NightFailure) bool { return !k.about(f).isRetried })
+	waiting := lists.Filter(k.record.Suspects, func(f *results.NightFailure) bool { return !k.about(f).isRetried })
 	for i, f := range waiting {
 		if ctx.Err() != nil || time.Now().After(end) {
 			return
@@ -77,7 +77,7 @@ func (k *tracker) retrySuspects(ctx context.Context, end time.Time) {
 			k.note(other.NightFailure)
 		}
 		if r.shownBy != nil || r.accepted != "" || f.IdleNights >= maxIdleNights {
-			k.record.Suspects = lists.Filter(k.record.Suspects, func(other *reports.NightFailure) bool { return other != f })
+			k.record.Suspects = lists.Filter(k.record.Suspects, func(other *results.NightFailure) bool { return other != f })
 		}
 		k.save()
 	}

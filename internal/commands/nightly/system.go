@@ -7,11 +7,12 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // searchedSystem is the only system of a matrix that [Searches] has made.
@@ -63,7 +64,7 @@ func (s *searchedSystem) notes() []string {
 // fallbackNote tells the user that a system was tested only with real processes.
 func fallbackNote(system, why string) string {
 	return fmt.Sprintf("%s could not be tested in virtual time, so the night relies on real processes: %s",
-		system, text.Short(reports.Lines(why), maxReason))
+		system, text.Short(mask.Lines(why), maxReason))
 }
 
 // virtualPlan returns the plan of the search in virtual time. Its error says why the system cannot run there.
@@ -86,13 +87,13 @@ func (s *searchedSystem) virtualPlan() (harness.Plan, error) {
 // withFallback turns the result of an optional search that has decided nothing into a note. The search with real
 // processes comes after it, and gets the time that is left.
 func (j *job) withFallback(t Test, r result) result {
-	if !t.isOptional || r.outcome != reports.Failed && r.outcome != reports.Unknown {
+	if !t.isOptional || r.outcome != results.Failed && r.outcome != results.Unknown {
 		return r
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.record.Notes = append(j.record.Notes, fallbackNote(t.System, r.why))
-	return result{why: text.Short(reports.Lines(r.why), maxReason), took: r.took}
+	return result{why: text.Short(mask.Lines(r.why), maxReason), took: r.took}
 }
 
 // systemName names the system of a plan. It does not have the directory of a working copy, because that may differ from
@@ -117,7 +118,7 @@ func searchOf(plan harness.Plan, set plankey.Set) Test {
 	}
 	plan.Seed = 0 // each night has its own
 	return Test{
-		Name: plan.Name, System: system, Faults: "explore", Plan: plan, Expect: reports.ExpectValid,
+		Name: plan.Name, System: system, Faults: "explore", Plan: plan, Expect: results.ExpectValid,
 		fixed: keysOfSearch(set), fillsNight: true,
 	}
 }

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // nightWithoutPackage runs a night for a system that needs the supervisor.
-func (b *buggy) nightWithoutPackage() *reports.Night {
+func (b *buggy) nightWithoutPackage() *results.Night {
 	plan := harness.DefaultPlan()
 	plan.System = filepath.Join(b.dir, "store.yaml")
 	text, err := os.ReadFile(plan.System)
@@ -46,7 +46,7 @@ func TestOnlyAViolationUnderTheSupervisorChangesTheVerdictOfANight(t *testing.T)
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBuggy(t)
-			b.changeSearch = func(_ *reports.Exploration, order searchOrder) error {
+			b.changeSearch = func(_ *results.Exploration, order searchOrder) error {
 				if order.plan.Cluster == c.failsOn {
 					return errors.New("no ptrace")
 				}

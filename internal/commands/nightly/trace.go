@@ -12,12 +12,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file finds the commits that have introduced the failures of a night.
@@ -35,18 +36,18 @@ const (
 const maxBisections = 5
 
 // untraced returns the failures that this night has seen, and whose commits it has yet to look for.
-func (k *tracker) untraced() []*reports.NightFailure {
-	return lists.Filter(k.record.Failures, func(f *reports.NightFailure) bool {
+func (k *tracker) untraced() []*results.NightFailure {
+	return lists.Filter(k.record.Failures, func(f *results.NightFailure) bool {
 		return f.Good != "" && f.Run != nil && f.WasSeen() && !k.about(f).isBisected
 	})
 }
 
 // trace bisects some failures until end. New ones come first.
-func (k *tracker) trace(ctx context.Context, waiting []*reports.NightFailure, end time.Time) {
-	slices.SortStableFunc(waiting, func(a, b *reports.NightFailure) int { return a.Bisections - b.Bisections })
+func (k *tracker) trace(ctx context.Context, waiting []*results.NightFailure, end time.Time) {
+	slices.SortStableFunc(waiting, func(a, b *results.NightFailure) int { return a.Bisections - b.Bisections })
 	for i, f := range waiting {
 		// A failure that has had a bisection gets only what the others leave.
-		peers := lists.Filter(waiting[i:], func(other *reports.NightFailure) bool { return other.Bisections == f.Bisections })
+		peers := lists.Filter(waiting[i:], func(other *results.NightFailure) bool { return other.Bisections == f.Bisections })
 		left := time.Until(end)
 		k.traceOne(ctx, f, time.Now().Add(max(left/time.Duration(len(peers)), min(left, usefulTraceTime))))
 		k.save()
@@ -55,7 +56,7 @@ func (k *tracker) trace(ctx context.Context, waiting []*reports.NightFailure, en
 }
 
 // traceOne looks for the commit of a failure until end. It goes further back as long as the good commit fails too.
-func (k *tracker) traceOne(ctx context.Context, f *reports.NightFailure, end time.Time) {
+func (k *tracker) traceOne(ctx context.Context, f *results.NightFailure, end time.Time) {
 	for f.Good != "" && !k.about(f).isBisected && ctx.Err() == nil {
 		switch {
 		case k.record.Commit == "":
@@ -78,13 +79,13 @@ func (k *tracker) traceOne(ctx context.Context, f *reports.NightFailure, end tim
 }
 
 // bisect runs the next bisection of a failure, which continues the earlier ones if they have asked the same question.
-func (k *tracker) bisect(ctx context.Context, f *reports.NightFailure, end time.Time) (*bisect.Result, error) {
+func (k *tracker) bisect(ctx context.Context, f *results.NightFailure, end time.Time) (*bisect.Result, error) {
 	if question := k.checksumOfQuestion(f); question != f.VariantsOf || len(f.Traced) == 0 {
 		// The commits after f.Bad have failed another test, or in another way, so they are suspects again.
 		f.Bad = ""
 		f.Variants = nil
 		f.VariantsOf = question
-		f.Traced = []reports.Symptom{f.Shown()}
+		f.Traced = []results.Symptom{f.Shown()}
 	}
 	return k.runBisection(ctx, f, f.Good, cmp.Or(f.Bad, k.record.Commit), end,
 		bisect.Background{Followed: recurrence.Identity(f.Traced[0]), Variants: f.Variants})
@@ -93,7 +94,7 @@ func (k *tracker) bisect(ctx context.Context, f *reports.NightFailure, end time.
 // runBisection bisects the commits between good and bad with a run of the failure. It takes the test that fails most
 // often only if that has failed in the way that is followed, because it may belong to another bug.
 func (k *tracker) runBisection(
-	ctx context.Context, f *reports.NightFailure, good, bad string, end time.Time, background bisect.Background,
+	ctx context.Context, f *results.NightFailure, good, bad string, end time.Time, background bisect.Background,
 ) (*bisect.Result, error) {
 	budget := time.Until(end).Round(time.Second)
 	k.say("bisecting since %.12s for up to %s: %s", good, budget, f.Title)
@@ -113,26 +114,26 @@ func (k *tracker) runBisection(
 
 // checksumOfQuestion identifies what a bisection of the failure asks about each commit. That a commit has passed one
 // test says little about another, so only the variants of the same question add up.
-func (k *tracker) checksumOfQuestion(f *reports.NightFailure) string {
+func (k *tracker) checksumOfQuestion(f *results.NightFailure) string {
 	systemFile, _ := files.Checksum(k.test.Plan.SystemFile) // A built-in system has none.
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, f.Test.Plan, f.Test.Schedule, f.Symptoms, systemFile)))
 }
 
 // applyBisection records the answer of a bisection, or its error.
-func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, result *bisect.Result, err error) {
+func (k *tracker) applyBisection(ctx context.Context, f *results.NightFailure, result *bisect.Result, err error) {
 	if ctx.Err() != nil {
 		return // the next night bisects it
 	}
 	if err == nil {
 		f.Variants = result.Variants
-		f.Traced = []reports.Symptom{result.Followed}
+		f.Traced = []results.Symptom{result.Followed}
 	}
 	if err == nil && result.Outcome == bisect.NotReproduced {
 		// The next night tries the way in which its own run fails.
 		f.Traced = nil
 	}
 	if err == nil && result.Outcome == bisect.Older {
-		k.goBack(ctx, f, reports.Lines(result.String()))
+		k.goBack(ctx, f, mask.Lines(result.String()))
 		return
 	}
 	k.about(f).isBisected = true
@@ -140,31 +141,31 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 	switch {
 	case err != nil:
 		f.Origin = fmt.Sprintf("the commits since %.12s could not be bisected: %s", f.Good,
-			text.Short(reports.Lines(err.Error()), maxReason))
+			text.Short(mask.Lines(err.Error()), maxReason))
 	case result.Outcome == bisect.Found && k.isOfFixedBug(ctx, result):
 		f.Origin = "no commit is named, because its test fails since the commit of an earlier failure that is gone; " +
 			"the fix of that failure is incomplete, or a new bug has taken its place"
 		if f.IsFresh() {
-			f.State = reports.FailureFirstSeen
+			f.State = results.FailureFirstSeen
 		}
 	case result.Outcome == bisect.Found:
 		f.Culprit = result.Commits[0].Hash
 		f.Traced = append(f.Traced, result.Further...)
-		f.Origin = reports.Lines(result.String())
-		if k.isOldElsewhere(func(other *reports.NightFailure) bool { return other.Culprit == f.Culprit }) {
-			f.State = reports.FailureRemains
-		} else if f.State == reports.FailureFirstSeen {
-			f.State = reports.FailureNew
+		f.Origin = mask.Lines(result.String())
+		if k.isOldElsewhere(func(other *results.NightFailure) bool { return other.Culprit == f.Culprit }) {
+			f.State = results.FailureRemains
+		} else if f.State == results.FailureFirstSeen {
+			f.State = results.FailureNew
 		}
 		k.say("introduced by %s", f.Origin)
 	case f.Bisections < maxBisections:
-		f.Origin = fmt.Sprintf("%s; the next night bisects again since %.12s", reports.Lines(result.String()), f.Good)
+		f.Origin = fmt.Sprintf("%s; the next night bisects again since %.12s", mask.Lines(result.String()), f.Good)
 		if len(result.Commits) > 0 {
 			f.Bad = result.Commits[0].Hash
 		}
 		return
 	default:
-		f.Origin = fmt.Sprintf("%s; to go on, give checker bisect --good %.12s more time", reports.Lines(result.String()),
+		f.Origin = fmt.Sprintf("%s; to go on, give checker bisect --good %.12s more time", mask.Lines(result.String()),
 			f.Good)
 	}
 	f.Good = ""
@@ -172,7 +173,7 @@ func (k *tracker) applyBisection(ctx context.Context, f *reports.NightFailure, r
 }
 
 // goBack chooses an older good commit, because the present one has the failure too. evidence says how that is known.
-func (k *tracker) goBack(ctx context.Context, f *reports.NightFailure, evidence string) {
+func (k *tracker) goBack(ctx context.Context, f *results.NightFailure, evidence string) {
 	repository := k.repository()
 	// After a rebase, the bisection has tested the merge base in place of the good commit.
 	base, _ := repository.Run(ctx, "merge-base", "--end-of-options", f.Good, cmp.Or(f.Bad, k.record.Commit))
@@ -191,7 +192,7 @@ func (k *tracker) goBack(ctx context.Context, f *reports.NightFailure, evidence 
 	}
 	if slices.ContainsFunc(k.record.Failures, isEarlier) {
 		// Until it has a commit, it may be one of the bugs that the last night knew.
-		f.State = reports.FailureFirstSeen
+		f.State = results.FailureFirstSeen
 	}
 }
 
@@ -248,9 +249,9 @@ func (k *tracker) traceStart(ctx context.Context, dir harness.Directory, end tim
 	if err != nil || !k.isActive() || !outcome.NodeDidNotStart() || time.Until(end) < minTraceTime {
 		return ""
 	}
-	f := failureOfSearch(reports.Failure{
+	f := failureOfSearch(results.Failure{
 		Kind: recurrence.NoStart, Title: "The cluster does not start, or elects no leader", Report: dir.Report(),
-		LikelyCause: reports.Lines(outcome.Judgement.Failures[0].Text),
+		LikelyCause: mask.Lines(outcome.Judgement.Failures[0].Text),
 	})
 	if slices.ContainsFunc(k.record.Failures, f.Resembles) || f.Run == nil {
 		return ""
@@ -273,7 +274,7 @@ func (k *tracker) traceStart(ctx context.Context, dir harness.Directory, end tim
 	case result.Outcome == bisect.Older:
 		return fmt.Sprintf("; the earlier commit %.12s does not start either", f.Good)
 	case result.BadFailures < minStartTests || result.GoodPasses < minStartTests:
-		return "; " + reports.Lines(result.String())
+		return "; " + mask.Lines(result.String())
 	}
 	f.Failed = result.BadFailures
 	f.Tried = result.BadFailures

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // A tracker follows the failures of one test through a night. It repeats the earlier ones before the test runs, adds
@@ -19,16 +20,16 @@ type tracker struct {
 	test  Test
 	index int // in the record of the night
 	// record is the tracker's own copy of the test's record. [tracker.save] publishes its failures and its rotation.
-	record reports.NightTest
+	record results.NightTest
 
 	// notes has what only this night needs to know about each failure. Use [tracker.about].
-	notes map[*reports.NightFailure]*failureNotes
+	notes map[*results.NightFailure]*failureNotes
 	// unsampled has the failures whose tests wait for their variants.
-	unsampled []*reports.NightFailure
+	unsampled []*results.NightFailure
 	// isNoted has the reports of the failures that the searches have announced, and reported has the symptoms of
 	// those that have stopped a search.
 	isNoted  map[string]bool
-	reported []reports.Symptom
+	reported []results.Symptom
 }
 
 // failureNotes is what a night knows about a failure besides its record.
@@ -47,13 +48,13 @@ type failureNotes struct {
 	wasMistaken bool
 	// echo is an earlier failure that some of its variants have shown. relative is one with its kind, another form of that
 	// kind, or its hint. joined is the failure of which it has become a symptom.
-	echo, relative, joined *reports.NightFailure
+	echo, relative, joined *results.NightFailure
 }
 
 // A sighting is a run of this night with the way in which it has failed.
 type sighting struct {
-	run     *reports.NightRun
-	symptom reports.Symptom
+	run     *results.NightRun
+	symptom results.Symptom
 }
 
 // maxFailures bounds the failures of one test that a night passes on. Further ones only make the test invalid.
@@ -69,11 +70,11 @@ func (j *job) newTracker(index int) *tracker {
 	t.Plan.Runs = j.Runs
 	return &tracker{
 		job: j, test: t, index: index, record: record,
-		notes: make(map[*reports.NightFailure]*failureNotes), isNoted: make(map[string]bool),
+		notes: make(map[*results.NightFailure]*failureNotes), isNoted: make(map[string]bool),
 	}
 }
 
-func (k *tracker) about(f *reports.NightFailure) *failureNotes {
+func (k *tracker) about(f *results.NightFailure) *failureNotes {
 	if k.notes[f] == nil {
 		k.notes[f] = new(failureNotes)
 	}
@@ -82,7 +83,7 @@ func (k *tracker) about(f *reports.NightFailure) *failureNotes {
 
 // isActive reports whether the failures of the test are followed. Those that are expected or quarantined are not.
 func (k *tracker) isActive() bool {
-	return k.job.tracksFailures() && k.test.Expect == reports.ExpectValid && !k.record.Quarantined()
+	return k.job.tracksFailures() && k.test.Expect == results.ExpectValid && !k.record.Quarantined()
 }
 
 // save writes what the tracker knows to the record of the night, so that it survives if the checker is killed.
@@ -107,7 +108,7 @@ func (k *tracker) say(format string, args ...any) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	t := &j.record.Tests[k.index]
-	t.Activity = reports.Lines(fmt.Sprintf(format, args...))
+	t.Activity = mask.Lines(fmt.Sprintf(format, args...))
 	fmt.Fprintf(j.Out, "%s: %s\n", t.Title(), t.Activity)
 	_ = j.save() // saved again after the test, which reports an error
 }
@@ -139,8 +140,8 @@ func (k *tracker) remind(step string) (done func()) {
 	}
 }
 
-func (k *tracker) inState(state reports.FailureState) []*reports.NightFailure {
-	return lists.Filter(k.record.Failures, func(f *reports.NightFailure) bool { return f.State == state })
+func (k *tracker) inState(state results.FailureState) []*results.NightFailure {
+	return lists.Filter(k.record.Failures, func(f *results.NightFailure) bool { return f.State == state })
 }
 
 // shareOf returns the end of the first of some equal parts of the time until end.
@@ -153,9 +154,9 @@ func (k *tracker) repeatEarlier(ctx context.Context, end time.Time) {
 	if !k.isActive() {
 		return
 	}
-	earlier := k.inState(reports.FailureUndecided)
+	earlier := k.inState(results.FailureUndecided)
 	// If the time does not suffice for all, those that have had the fewest repetitions come first.
-	slices.SortStableFunc(earlier, func(a, b *reports.NightFailure) int { return a.Test.Series - b.Test.Series })
+	slices.SortStableFunc(earlier, func(a, b *results.NightFailure) int { return a.Test.Series - b.Test.Series })
 	for i, f := range earlier {
 		if ctx.Err() != nil || i > 0 && time.Now().After(end) {
 			break
@@ -170,17 +171,17 @@ func (k *tracker) repeatEarlier(ctx context.Context, end time.Time) {
 
 // conclude decides about the earlier failures that this night has not seen. The test must have run to its end.
 func (k *tracker) conclude() {
-	for _, f := range k.inState(reports.FailureUndecided) {
+	for _, f := range k.inState(results.FailureUndecided) {
 		switch {
 		case k.about(f).isSuspected:
 			f.Why = "a test has shown it, but could not decide whether that counts"
 		case k.about(f).hasPassed && f.Passed >= passesNeeded(f):
-			f.State = reports.FailureGone
+			f.State = results.FailureGone
 			f.Why = ""
 		case k.about(f).isIdle:
 			f.IdleNights++
 			if f.IdleNights >= maxIdleNights {
-				f.State = reports.FailureDropped
+				f.State = results.FailureDropped
 				f.Why = fmt.Sprintf("for %d nights %s", f.IdleNights, f.Why)
 			}
 		}
@@ -188,7 +189,7 @@ func (k *tracker) conclude() {
 }
 
 // symptoms returns those of some failures.
-func (k *tracker) symptoms(of func(*reports.NightFailure) bool) (symptoms []reports.Symptom) {
+func (k *tracker) symptoms(of func(*results.NightFailure) bool) (symptoms []results.Symptom) {
 	for _, f := range lists.Filter(k.record.Failures, of) {
 		symptoms = append(symptoms, f.Symptoms...)
 	}
@@ -197,18 +198,18 @@ func (k *tracker) symptoms(of func(*reports.NightFailure) bool) (symptoms []repo
 
 // isFollowedElsewhere reports whether another test of the same system has a failure like this one. One bug may fail
 // every run of a matrix, and repeating all of them would take the next night.
-func (k *tracker) isFollowedElsewhere(found *reports.NightFailure) bool {
-	isAlike := func(f *reports.NightFailure) bool { return f.IsOpen() && f.Resembles(found) }
+func (k *tracker) isFollowedElsewhere(found *results.NightFailure) bool {
+	isAlike := func(f *results.NightFailure) bool { return f.IsOpen() && f.Resembles(found) }
 	return !slices.ContainsFunc(k.record.Failures, isAlike) && slices.ContainsFunc(k.failuresElsewhere(), isAlike)
 }
 
 // isOldElsewhere reports whether another test of the same system has a matching open failure from an earlier night.
-func (k *tracker) isOldElsewhere(matches func(*reports.NightFailure) bool) bool {
+func (k *tracker) isOldElsewhere(matches func(*results.NightFailure) bool) bool {
 	return slices.ContainsFunc(lists.Filter(k.failuresElsewhere(), isEarlier), matches)
 }
 
 // failuresElsewhere returns the failures that the other tests of the same system have published.
-func (k *tracker) failuresElsewhere() (failures []*reports.NightFailure) {
+func (k *tracker) failuresElsewhere() (failures []*results.NightFailure) {
 	k.job.mu.Lock()
 	defer k.job.mu.Unlock()
 	for i, t := range k.job.record.Tests {

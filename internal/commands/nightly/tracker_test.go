@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -35,7 +36,7 @@ type buggy struct {
 	// kindBySeed has the bug that each saved test shows.
 	kindBySeed map[uint64]string
 	// changeVariants changes the result of a series of variants. It may be nil.
-	changeVariants func(*reports.Exploration) error
+	changeVariants func(*results.Exploration) error
 	// isHidden keeps the searches from finding the bugs.
 	isHidden bool
 	// newestSuspect lets the bisections leave a range that ends with this commit.
@@ -43,7 +44,7 @@ type buggy struct {
 	// failedOf12 has the number of variants in a dozen that fail for each bug, if that is not 6.
 	failedOf12 map[string]int
 	// changeSearch changes the result of a search that is not of variants, before it is published. It may be nil.
-	changeSearch func(*reports.Exploration, searchOrder) error
+	changeSearch func(*results.Exploration, searchOrder) error
 	// whileSearching is called after a search has published its result so far. It may be nil.
 	whileSearching func()
 	// budget replaces the hour of a night, and bisectionTime is what each bisection takes.
@@ -105,21 +106,21 @@ func (b *buggy) writeRun(plan harness.Plan, verdict string) harness.Directory {
 }
 
 // run passes, as the unchanged test of a failure does after most edits.
-func (b *buggy) run(_ context.Context, plan harness.Plan) (reports.NightRun, error) {
+func (b *buggy) run(_ context.Context, plan harness.Plan) (results.NightRun, error) {
 	return *loadRun(b.writeRun(plan, "valid")), nil
 }
 
-func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*reports.Exploration, error) {
+func (b *buggy) search(_ context.Context, _ string, order searchOrder) (*results.Exploration, error) {
 	b.orders = append(b.orders, order)
 	dir, err := rundir.NewTimeDirectory(b.runs, rundir.SearchesName, time.Now())
 	b.must(err)
-	e := &reports.Exploration{Dir: dir, Verdict: "valid", Tests: 100, Decided: 100, Rotation: order.after.Next()}
+	e := &results.Exploration{Dir: dir, Verdict: "valid", Tests: 100, Decided: 100, Rotation: order.after.Next()}
 	fail := func(kind string, seed uint64, tests int) {
 		order.plan.Seed = seed
 		b.kindBySeed[seed] = kind
 		e.Verdict = "invalid"
 		e.Latest = string(b.writeRun(order.plan, "invalid"))
-		e.Failures = append(e.Failures, reports.Failure{
+		e.Failures = append(e.Failures, results.Failure{
 			Kind: strings.Fields(kind)[0], Mechanism: kind, Title: "A " + kind, LikelyCause: "the cause of " + kind, Tests: tests,
 			Report: harness.Directory(e.Latest).Report(),
 		})
@@ -169,7 +170,7 @@ func (b *buggy) bisect(_ context.Context, _ call, o bisect.Options) (*bisect.Res
 	var background bisect.Background
 	b.must(rundir.ReadJSON(filepath.Join(string(o.Run), rundir.FailureFile), &background))
 	result, err := b.answerBisection(o)
-	result.Followed = reports.Symptom(background.Followed)
+	result.Followed = results.Symptom(background.Followed)
 	return result, err
 }
 
@@ -179,7 +180,7 @@ func (b *buggy) answerBisection(o bisect.Options) (*bisect.Result, error) {
 	if b.newestSuspect != "" {
 		return &bisect.Result{
 			Outcome: bisect.Range, Commits: []bisect.Commit{{Hash: b.newestSuspect}},
-			Variants: map[string]reports.VariantCounts{b.newestSuspect: {Failed: 1, Passed: 50}},
+			Variants: map[string]results.VariantCounts{b.newestSuspect: {Failed: 1, Passed: 50}},
 		}, nil
 	}
 	plan, err := harness.LoadPlan(o.Run.Plan())
@@ -194,9 +195,9 @@ func (b *buggy) answerBisection(o bisect.Options) (*bisect.Result, error) {
 
 // runNight runs the next night, for an hour unless b has another budget.
 func (b *buggy) runNight(
-	search func(context.Context, string, searchOrder) (*reports.Exploration, error),
+	search func(context.Context, string, searchOrder) (*results.Exploration, error),
 	bisection func(context.Context, call, bisect.Options) (*bisect.Result, error),
-) (night *reports.Night, dir string) {
+) (night *results.Night, dir string) {
 	b.t.Helper()
 	time.Sleep(23 * time.Hour)
 	plan := harness.DefaultPlan()
@@ -214,7 +215,7 @@ func (b *buggy) runNight(
 }
 
 // night runs the next night, and fails unless it has a headline.
-func (b *buggy) night(headline string) (night *reports.Night, dir string) {
+func (b *buggy) night(headline string) (night *results.Night, dir string) {
 	b.t.Helper()
 	night, dir = b.runNight(b.search, b.bisect)
 	status := harness.StatusInvalid
@@ -232,9 +233,9 @@ func (b *buggy) night(headline string) (night *reports.Night, dir string) {
 }
 
 // wantInReports fails unless the page, the summary and the notification of a night all have some texts.
-func (b *buggy) wantInReports(night *reports.Night, texts ...string) {
+func (b *buggy) wantInReports(night *results.Night, texts ...string) {
 	b.t.Helper()
-	for _, write := range []func(io.Writer, *reports.Night) error{
+	for _, write := range []func(io.Writer, *results.Night) error{
 		reports.WriteNightHTML, reports.WriteNightSummary, reports.WriteNightMessage,
 	} {
 		var report strings.Builder
@@ -295,14 +296,14 @@ func TestEachFailureIsNewStillThereOrGone(t *testing.T) {
 }
 
 func TestAFailureIsNotGoneWithoutEnoughTestsThatPass(t *testing.T) {
-	for name, change := range map[string]func(*reports.Exploration) error{
-		"the variants cannot run":  func(*reports.Exploration) error { return errors.New("no build") },
-		"they are undecided":       func(e *reports.Exploration) error { e.Decided = 0; return nil },
-		"too few fit":              func(e *reports.Exploration) error { e.Decided = 3; return nil },
-		"no fault takes effect":    func(e *reports.Exploration) error { e.Calm = e.Decided; return nil },
-		"known bugs end them":      func(e *reports.Exploration) error { e.KnownTests = e.Decided; return nil },
-		"the harness fails in one": func(e *reports.Exploration) error { e.Failed = 1; return nil },
-		"one has a doubtful end":   func(e *reports.Exploration) error { e.Obstacle.Reason = "overload"; return nil },
+	for name, change := range map[string]func(*results.Exploration) error{
+		"the variants cannot run":  func(*results.Exploration) error { return errors.New("no build") },
+		"they are undecided":       func(e *results.Exploration) error { e.Decided = 0; return nil },
+		"too few fit":              func(e *results.Exploration) error { e.Decided = 3; return nil },
+		"no fault takes effect":    func(e *results.Exploration) error { e.Calm = e.Decided; return nil },
+		"known bugs end them":      func(e *results.Exploration) error { e.KnownTests = e.Decided; return nil },
+		"the harness fails in one": func(e *results.Exploration) error { e.Failed = 1; return nil },
+		"one has a doubtful end":   func(e *results.Exploration) error { e.Obstacle.Reason = "overload"; return nil },
 	} {
 		withOneFailure(t, name, func(b *buggy, _ string) {
 			clear(b.bugs)
@@ -313,7 +314,7 @@ func TestAFailureIsNotGoneWithoutEnoughTestsThatPass(t *testing.T) {
 		})
 	}
 	withOneFailure(t, "the search finds it", func(b *buggy, _ string) {
-		b.changeVariants = func(e *reports.Exploration) error { e.Failures = nil; return nil }
+		b.changeVariants = func(e *results.Exploration) error { e.Failures = nil; return nil }
 		b.night("1 failure: 1 still there.")
 	})
 	withOneFailure(t, "only its variants find it", func(b *buggy, _ string) {
@@ -326,7 +327,7 @@ func TestThePassesOfSeveralNightsAddUpWithDifferentSeeds(t *testing.T) {
 	withOneFailure(t, "slow", func(b *buggy, _ string) {
 		clear(b.bugs)
 		b.orders = nil
-		b.changeVariants = func(e *reports.Exploration) error { e.Decided = 9; return nil }
+		b.changeVariants = func(e *results.Exploration) error { e.Decided = 9; return nil }
 		b.night("1 failure: 1 not shown to be gone.")
 		night, _ := b.night("No failure; 1 gone.")
 		if f := night.Tests[0].Failures[0]; f.Passed != 20 || b.orders[1].shard == b.orders[4].shard {
@@ -338,7 +339,7 @@ func TestThePassesOfSeveralNightsAddUpWithDifferentSeeds(t *testing.T) {
 func TestAFailureThatCannotBeJudgedIsDroppedAndNotGone(t *testing.T) {
 	withOneFailure(t, "its test no longer fits the system file", func(b *buggy, dir string) {
 		clear(b.bugs)
-		editRecord(b, dir, func(n *reports.Night) { n.Tests[0].Failures[0].Test.Plan = "settings: [removed=1]" })
+		editRecord(b, dir, func(n *results.Night) { n.Tests[0].Failures[0].Test.Plan = "settings: [removed=1]" })
 		for range maxIdleNights - 1 {
 			b.night("1 failure: 1 not shown to be gone.")
 		}
@@ -346,7 +347,7 @@ func TestAFailureThatCannotBeJudgedIsDroppedAndNotGone(t *testing.T) {
 	})
 	withOneFailure(t, "the user has accepted it", func(b *buggy, _ string) {
 		clear(b.bugs)
-		b.changeVariants = func(e *reports.Exploration) error {
+		b.changeVariants = func(e *results.Exploration) error {
 			e.Known = []known.Count{{Kind: "crash", Count: 1}}
 			return nil
 		}
@@ -358,7 +359,7 @@ func TestTheSymptomsOfOneBugAreOneFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBuggy(t)
 		b.bugs = map[string]string{"loss": "old", "stale": "old"}
-		b.changeVariants = func(e *reports.Exploration) error {
+		b.changeVariants = func(e *results.Exploration) error {
 			other := e.Failures[0]
 			other.Kind = map[string]string{"loss": "stale", "stale": "loss"}[other.Kind]
 			other.Mechanism = other.Kind
@@ -376,15 +377,15 @@ func TestTheSymptomsOfOneBugAreOneFailure(t *testing.T) {
 	})
 }
 
-func editRecord(b *buggy, dir string, edit func(*reports.Night)) {
-	var night reports.Night
+func editRecord(b *buggy, dir string, edit func(*results.Night)) {
+	var night results.Night
 	b.must(rundir.ReadJSON(filepath.Join(dir, recordFile), &night))
 	edit(&night)
 	b.must(writeRecord(dir, &night))
 }
 
 func TestANightWithABadRecordRunsAndSaysThatItCannotCompare(t *testing.T) {
-	editAll := func(edit func(*reports.Night)) func(*buggy, string) {
+	editAll := func(edit func(*results.Night)) func(*buggy, string) {
 		return func(b *buggy, dir string) {
 			dirs, _ := filepath.Glob(filepath.Join(dir, "..", "*"))
 			for _, each := range dirs {
@@ -396,9 +397,9 @@ func TestANightWithABadRecordRunsAndSaysThatItCannotCompare(t *testing.T) {
 		"no record":       func(b *buggy, dir string) { b.must(os.RemoveAll(filepath.Dir(dir))) },
 		"cut off":         func(b *buggy, dir string) { b.must(os.Truncate(filepath.Join(dir, recordFile), 500)) },
 		"another branch":  func(b *buggy, _ string) { b.git("switch", "-q", "-c", "other") },
-		"another release": editAll(func(n *reports.Night) { n.Format = 0 }),
+		"another release": editAll(func(n *results.Night) { n.Format = 0 }),
 		"damaged": func(b *buggy, dir string) {
-			editRecord(b, dir, func(n *reports.Night) { n.Tests[0].Failures[0] = nil })
+			editRecord(b, dir, func(n *results.Night) { n.Tests[0].Failures[0] = nil })
 		},
 	} {
 		withOneFailure(t, reason, func(b *buggy, dir string) {
@@ -412,7 +413,7 @@ func TestANightWithABadRecordRunsAndSaysThatItCannotCompare(t *testing.T) {
 		})
 	}
 	withOneFailure(t, "another version keeps the failures", func(b *buggy, dir string) {
-		editRecord(b, dir, func(n *reports.Night) { n.Capsize = "v0.1.0" })
+		editRecord(b, dir, func(n *results.Night) { n.Capsize = "v0.1.0" })
 		night, _ := b.night("1 failure: 1 still there.")
 		b.wantInReports(night, "cannot compare", "another release")
 	})
@@ -422,7 +423,7 @@ func TestAPullRequestReadsTheRecordButLeavesNoTraceInIt(t *testing.T) {
 	withOneFailure(t, "pull request", func(b *buggy, _ string) {
 		b.git("switch", "-q", "-c", "fix")
 		b.t.Setenv("GITHUB_BASE_REF", "main")
-		notes := Recognize(b.runs, &reports.Exploration{Failures: []reports.Failure{{Kind: "crash"}, {Kind: "loss"}}})
+		notes := Recognize(b.runs, &results.Exploration{Failures: []results.Failure{{Kind: "crash"}, {Kind: "loss"}}})
 		if len(notes) != 1 {
 			t.Errorf("of an old and a new failure it recognizes %q", notes)
 		}
@@ -439,7 +440,7 @@ func TestAPullRequestReadsTheRecordButLeavesNoTraceInIt(t *testing.T) {
 func TestAFailureSurvivesAConcurrentNightAndAKilledOne(t *testing.T) {
 	for name, overlaps := range map[string]bool{"concurrent": true, "killed": false} {
 		withOneFailure(t, name, func(b *buggy, dir string) {
-			var night reports.Night
+			var night results.Night
 			b.must(rundir.ReadJSON(filepath.Join(dir, recordFile), &night))
 			if overlaps {
 				night.Started = night.Started.Add(time.Minute)
@@ -447,8 +448,8 @@ func TestAFailureSurvivesAConcurrentNightAndAKilledOne(t *testing.T) {
 			} else {
 				night.Started = night.Ended.Add(time.Minute)
 				night.Ended = time.Time{}
-				night.Tests[0].Outcome = reports.NotRun
-				night.Tests[0].Failures[0].State = reports.FailureUndecided
+				night.Tests[0].Outcome = results.NotRun
+				night.Tests[0].Failures[0].State = results.FailureUndecided
 			}
 			later, err := rundir.NewTimeDirectory(b.runs, nightsDir, night.Started)
 			b.must(errors.Join(err, writeRecord(later, &night)))
@@ -525,10 +526,10 @@ func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 		order := b.orders[len(b.orders)-1]
 		j := &job{
 			Matrix: newMatrix("matrix"), Runs: b.runs, Checker: "checker", Out: io.Discard, runSearch: b.search,
-			tests: []Test{{Plan: order.plan, Expect: reports.ExpectValid}}, dir: b.t.TempDir(),
-			record: &reports.Night{Tests: make([]reports.NightTest, 1)},
+			tests: []Test{{Plan: order.plan, Expect: results.ExpectValid}}, dir: b.t.TempDir(),
+			record: &results.Night{Tests: make([]results.NightTest, 1)},
 		}
-		found := failureOfSearch(reports.Failure{Kind: "crash", Report: b.writeRun(order.plan, "invalid").Report()})
+		found := failureOfSearch(results.Failure{Kind: "crash", Report: b.writeRun(order.plan, "invalid").Report()})
 		for _, j.IsWorker = range []bool{true, false} {
 			j.record.Tests[0].Failures = nil
 			k := j.newTracker(0)
@@ -548,7 +549,7 @@ func TestOnlyVariantsWithNewSeedsMeasureASingleRun(t *testing.T) {
 func TestAFailureWhoseSearchHasDisappearedMakesOneNightUnknown(t *testing.T) {
 	withOneFailure(t, "not in virtual time", func(b *buggy, dir string) {
 		clear(b.bugs)
-		editRecord(b, dir, func(n *reports.Night) {
+		editRecord(b, dir, func(n *results.Night) {
 			n.Tests[0].Name += "-virtual"
 			n.Tests[0].Cluster = "virtual"
 		})

@@ -9,10 +9,10 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -41,7 +41,7 @@ func VariantsOf(plan *harness.Plan, share time.Duration) Variants {
 }
 
 // Shortfall returns a remark if the time of a search has ended before its variants.
-func (v Variants) Shortfall(search *reports.Exploration) string {
+func (v Variants) Shortfall(search *results.Exploration) string {
 	if search.Tests >= v.Count || search.Spent < v.Budget || len(search.Failures) > 0 {
 		return ""
 	}
@@ -50,7 +50,7 @@ func (v Variants) Shortfall(search *reports.Exploration) string {
 
 // TallyOf returns the tally of a search of variants that look for a failure. It leaves out the undecided ones, because
 // it was not the user who chose their times.
-func TallyOf(search *reports.Exploration, f recurrence.Failure) tally.Tally {
+func TallyOf(search *results.Exploration, f recurrence.Failure) tally.Tally {
 	decided := *search
 	decided.Tests = search.Decided + search.Failed
 	counted := tally.Of(&decided)
@@ -65,7 +65,7 @@ func TallyOf(search *reports.Exploration, f recurrence.Failure) tally.Tally {
 
 // Passes returns how many variants of a search have certainly passed, and why they show nothing, if so. The search has
 // only totals, so a test with a known finding never counts.
-func Passes(search *reports.Exploration, f recurrence.Failure) (passes int, doubt string) {
+func Passes(search *results.Exploration, f recurrence.Failure) (passes int, doubt string) {
 	counted := tally.Of(search)
 	passes = counted.Count(tally.Passed) - search.KnownTests
 	if !f.HadFaults {

@@ -10,17 +10,17 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestVariantsPassOnlyIfSomeWereDecidedAndNoneWasLost(t *testing.T) {
-	for want, search := range map[harness.Status]*reports.Exploration{
+	for want, search := range map[harness.Status]*results.Exploration{
 		harness.StatusValid:   {Tests: 100, Decided: 30},
 		harness.StatusUnknown: {Tests: 100},
 		harness.StatusFailed:  {Tests: 100, Decided: 99, Failed: 1},
-		harness.StatusInvalid: {Tests: 100, Decided: 1, Failures: []reports.Failure{{Tests: 1}}},
+		harness.StatusInvalid: {Tests: 100, Decided: 1, Failures: []results.Failure{{Tests: 1}}},
 	} {
 		counted := TallyOf(search, recurrence.Failure{})
 		if got := counted.Verdict(); got.Status != want {
@@ -32,7 +32,7 @@ func TestVariantsPassOnlyIfSomeWereDecidedAndNoneWasLost(t *testing.T) {
 func TestAResultSaysIfTheTimeWasTooShortForItsVariants(t *testing.T) {
 	wanted := VariantsOf(&harness.Plan{Cluster: "virtual"}, -time.Minute) // earlier tests have used all the time
 	for tests, want := range map[int]string{recurrence.MaxPasses: "", 40: "; 15s were too short for all 300"} {
-		if got := wanted.Shortfall(&reports.Exploration{Tests: tests, Spent: 16 * time.Second}); got != want {
+		if got := wanted.Shortfall(&results.Exploration{Tests: tests, Spent: 16 * time.Second}); got != want {
 			t.Errorf("%d variants: %q, want %q", tests, got, want)
 		}
 	}
@@ -51,7 +51,7 @@ func TestASavedTestIsUnknownWhileTheCheckOfItsFailureIsLost(t *testing.T) {
 			if command[0] != "explore" {
 				return harness.StatusValid, nil
 			}
-			return harness.StatusValid, publish.Exploration(plan.Runs, &reports.Exploration{
+			return harness.StatusValid, publish.Exploration(plan.Runs, &results.Exploration{
 				Name: plan.Name, Started: time.Now().Add(time.Second), Tests: 12, Decided: 12, LostChecks: []string{"invariants"},
 			})
 		}
@@ -69,7 +69,7 @@ func TestNeitherOtherRunsNorVariantsMakeUpForAnUndecidedRun(t *testing.T) {
 		runs := 0
 		suite.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
 			if command[0] == "explore" {
-				return harness.StatusValid, publish.Exploration(plan.Runs, &reports.Exploration{
+				return harness.StatusValid, publish.Exploration(plan.Runs, &results.Exploration{
 					Name: plan.Name, Started: time.Now().Add(time.Second), Tests: 300, Decided: 300,
 				})
 			}

@@ -16,11 +16,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request. The jobs that earlier
@@ -155,7 +155,7 @@ func (s Suite) vary(ctx context.Context, test regress.Saved, share time.Duration
 }
 
 // explore runs variants of a plan, and returns the record of that search.
-func (s Suite) explore(ctx context.Context, plan harness.Plan, wanted Variants) (*reports.Exploration, error) {
+func (s Suite) explore(ctx context.Context, plan harness.Plan, wanted Variants) (*results.Exploration, error) {
 	began := time.Now()
 	status, err := s.Checker(ctx, plan, "explore", "--shrink=0", fmt.Sprint("--variants=", wanted.Count),
 		fmt.Sprint("--budget=", wanted.Budget))

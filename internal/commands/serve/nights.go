@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/reports/site"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // endedNight is a complete nightly run.
 type endedNight struct {
-	reports.Night
+	results.Night
 	path string
 }
 
@@ -50,7 +50,7 @@ const maxTrendSearches = 100
 // searchResults returns the verdicts of the latest searches, the newest first. A search of a nightly run has the
 // outcome of its test, which includes the repetitions of earlier failures, and which CI restores without the search.
 func (s *Server) searchResults() []site.Run {
-	var results []site.Run
+	var runs []site.Run
 	isOfNight := make(map[string]bool)
 	for _, night := range s.nights(maxTrendSearches) {
 		for _, t := range night.Tests {
@@ -61,11 +61,11 @@ func (s *Server) searchResults() []site.Run {
 				isOfNight[search] = true
 			}
 			digest := rundir.Digest{Name: t.Name, Started: night.Started, Verdict: string(t.Outcome), Headline: t.Why}
-			if t.Outcome == reports.Foreseen || t.HasOpenFailure() {
-				digest.Verdict = string(reports.Invalid)
+			if t.Outcome == results.Foreseen || t.HasOpenFailure() {
+				digest.Verdict = string(results.Invalid)
 				digest.Headline = night.Headline()
 			}
-			results = append(results, site.Run{Digest: digest, Path: night.path, IsSearch: true})
+			runs = append(runs, site.Run{Digest: digest, Path: night.path, IsSearch: true})
 		}
 	}
 	for _, page := range s.store.Pages(rundir.SearchesName, rundir.SearchRecord, maxTrendSearches) {
@@ -76,14 +76,14 @@ func (s *Server) searchResults() []site.Run {
 		if isOfNight[page.Path] || json.Unmarshal(s.read(page.Path+"/"+rundir.SearchRecord), &search) != nil {
 			continue
 		}
-		if search.InProgress && search.Verdict != string(reports.Invalid) || strings.HasSuffix(search.Name, reports.Again) {
+		if search.InProgress && search.Verdict != string(results.Invalid) || strings.HasSuffix(search.Name, results.Again) {
 			continue // it has no verdict yet, or belongs to a night
 		}
 		digest := rundir.Digest{Name: search.Name, Started: page.Made, Verdict: search.Verdict, Headline: search.Headline}
-		results = append(results, site.Run{Digest: digest, Path: page.Path, IsSearch: true})
+		runs = append(runs, site.Run{Digest: digest, Path: page.Path, IsSearch: true})
 	}
-	slices.SortStableFunc(results, func(a, b site.Run) int { return b.Started.Compare(a.Started) })
-	return results
+	slices.SortStableFunc(runs, func(a, b site.Run) int { return b.Started.Compare(a.Started) })
+	return runs
 }
 
 var badgeImage = template.Must(template.New("badge").Parse(`<svg xmlns="http://www.w3.org/2000/svg" width="{{.Width}}"` +

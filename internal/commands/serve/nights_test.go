@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
-func writeNight(t *testing.T, root, name string, n reports.Night) {
+func writeNight(t *testing.T, root, name string, n results.Night) {
 	t.Helper()
 	data, err := json.Marshal(n)
 	if err != nil {
@@ -26,12 +26,12 @@ func TestTheBadgeAndTheFeedHaveTheNightlyRunsThatEnded(t *testing.T) {
 		t.Errorf("without a nightly run: %s", badge.Body)
 	}
 	at := time.Date(2026, 12, 3, 1, 0, 0, 0, time.UTC)
-	failed := reports.NightTest{Name: "etcd-<register>", Outcome: reports.Invalid}
-	writeNight(t, root, "20261203T010000Z", reports.Night{Started: at, Ended: at.Add(time.Hour)})
-	writeNight(t, root, "20261204T010000Z", reports.Night{
-		Started: at.AddDate(0, 0, 1), Ended: at.AddDate(0, 0, 1).Add(time.Hour), Status: 1, Tests: []reports.NightTest{failed},
+	failed := results.NightTest{Name: "etcd-<register>", Outcome: results.Invalid}
+	writeNight(t, root, "20261203T010000Z", results.Night{Started: at, Ended: at.Add(time.Hour)})
+	writeNight(t, root, "20261204T010000Z", results.Night{
+		Started: at.AddDate(0, 0, 1), Ended: at.AddDate(0, 0, 1).Add(time.Hour), Status: 1, Tests: []results.NightTest{failed},
 	})
-	writeNight(t, root, "20261205T010000Z", reports.Night{Started: at.AddDate(0, 0, 2)}) // in progress
+	writeNight(t, root, "20261205T010000Z", results.Night{Started: at.AddDate(0, 0, 2)}) // in progress
 	badge := get("/nightly.svg")
 	if !strings.Contains(badge.Body.String(), ">invalid</text>") || badge.Header().Get("Cross-Origin-Resource-Policy") != "cross-origin" {
 		t.Errorf("%v\n%s", badge.Header(), badge.Body)
@@ -52,12 +52,12 @@ func TestTheTrendsHaveOneRowForASearchAndNoneForItsTests(t *testing.T) {
 	if badge := get("/nightly.svg").Body.String(); !strings.Contains(badge, ">invalid</text>") {
 		t.Errorf("the badge of a search without a nightly run: %s", badge)
 	}
-	for day, outcome := range []reports.Outcome{reports.Valid, reports.Invalid, reports.Valid} {
+	for day, outcome := range []results.Outcome{results.Valid, results.Invalid, results.Valid} {
 		at := time.Date(2026, 12, 3+day, 1, 0, 0, 0, time.UTC)
 		name := at.Format("20060102T150405Z")
-		test := reports.NightTest{Name: "mine-explore", Outcome: outcome, Search: "explore/" + name}
-		writeNight(t, root, name, reports.Night{
-			Started: at, Ended: at.Add(time.Hour), Tests: []reports.NightTest{test}, PullRequest: day == 2,
+		test := results.NightTest{Name: "mine-explore", Outcome: outcome, Search: "explore/" + name}
+		writeNight(t, root, name, results.Night{
+			Started: at, Ended: at.Add(time.Hour), Tests: []results.NightTest{test}, PullRequest: day == 2,
 		})
 	}
 	for _, name := range []string{"mine-explore-17", "mine-explore-again-18", "other-19"} {

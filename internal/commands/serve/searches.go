@@ -7,8 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/site"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file shows the searches and the nights that are in progress. They rewrite their own pages every few seconds.
@@ -28,7 +28,7 @@ func (s *Server) searches() []site.Search {
 }
 
 // isLasting reports whether the page of a search remains. A night removes those of the variants of its failures.
-func isLasting(search site.Search) bool { return !strings.HasSuffix(search.Result.Name, reports.Again) }
+func isLasting(search site.Search) bool { return !strings.HasSuffix(search.Result.Name, results.Again) }
 
 // withoutTemporary leaves out the tests that an active search has not decided to keep. It removes most of them within
 // seconds, so a link to one would lead nowhere.
@@ -43,7 +43,7 @@ func withoutTemporary(runs []site.Run, searches []site.Search) []site.Run {
 // activeNights returns those of some nightly runs that are in progress, with what they have found so far.
 func (s *Server) activeNights(nights []site.Directory) (active []site.Search) {
 	for _, page := range nights {
-		var night reports.Night
+		var night results.Night
 		if !s.store.Directory(page.Path).InProgress() || json.Unmarshal(s.read(page.Path+"/nightly.json"), &night) != nil {
 			continue
 		}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestASearchAndANightInProgressAreLiveAndLinkToNoTemporaryRun(t *testing.T) {
@@ -18,8 +18,8 @@ func TestASearchAndANightInProgressAreLiveAndLinkToNoTemporaryRun(t *testing.T) 
 		write(t, filepath.Join(root, "explore", dir, "index.html"), "page")
 		write(t, filepath.Join(root, "explore", dir, "explore.json"), `{"name":"`+name+`","verdict":"invalid","headline":"so far"}`)
 	}
-	failure := &reports.NightFailure{State: reports.FailureNew}
-	writeNight(t, root, stamp, reports.Night{Status: 1, Tests: []reports.NightTest{{Failures: []*reports.NightFailure{failure}}}})
+	failure := &results.NightFailure{State: results.FailureNew}
+	writeNight(t, root, stamp, results.Night{Status: 1, Tests: []results.NightTest{{Failures: []*results.NightFailure{failure}}}})
 	write(t, filepath.Join(root, "nightly", stamp, "index.html"), "page")
 	for name, verdict := range map[string]string{"mine-17": "", "mine-18": "invalid"} {
 		write(t, filepath.Join(root, name, stamp, "run.json"), `{}`)

@@ -5,13 +5,14 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // Exploration writes the files of a search to its directory, and points runs/latest to its latest run. A search that
 // has no directory yet gets a new one.
-func Exploration(runs string, e *reports.Exploration) (err error) {
+func Exploration(runs string, e *results.Exploration) (err error) {
 	if e.Dir == "" {
 		e.Dir, err = rundir.NewTimeDirectory(runs, rundir.SearchesName, e.Started)
 		if err != nil {
@@ -24,14 +25,14 @@ func Exploration(runs string, e *reports.Exploration) (err error) {
 	if err := SearchPage(e); err != nil {
 		return err
 	}
-	if err := writeReport(filepath.Join(e.Dir, "junit.xml"), e.WriteJUnit); err != nil {
+	if err := writeReport(filepath.Join(e.Dir, "junit.xml"), reports.WriteSearchJUnit, e); err != nil {
 		return err
 	}
-	return writeReport(filepath.Join(e.Dir, "summary.md"), e.WriteSummary)
+	return writeReport(filepath.Join(e.Dir, "summary.md"), reports.WriteSearchSummary, e)
 }
 
 // SearchPage writes the record of a search, and the page that shows it. It needs no run of the search.
-func SearchPage(e *reports.Exploration) error {
+func SearchPage(e *results.Exploration) error {
 	e.Job = rundir.JobOf(os.Getenv, e.Dir)
 	if err := rundir.WriteJSON(filepath.Join(e.Dir, rundir.SearchRecord), e); err != nil {
 		return err
@@ -39,12 +40,12 @@ func SearchPage(e *reports.Exploration) error {
 	if err := files.WriteFile(filepath.Join(e.Dir, rundir.StyleFile), reports.PageStyle()); err != nil {
 		return err
 	}
-	return writeReport(e.Page(), e.WriteHTML)
+	return writeReport(e.Page(), reports.WriteSearchHTML, e)
 }
 
 // LoadSearch reads the record in the directory of a search.
-func LoadSearch(dir string) (*reports.Exploration, error) {
-	e := new(reports.Exploration)
+func LoadSearch(dir string) (*results.Exploration, error) {
+	e := new(results.Exploration)
 	if err := rundir.ReadJSON(filepath.Join(dir, rundir.SearchRecord), e); err != nil {
 		return nil, err
 	}

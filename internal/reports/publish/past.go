@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // earlierRun is a run with the verdict valid or invalid.
 type earlierRun struct {
-	reports.EarlierRun
+	results.EarlierRun
 	valid bool
 }
 
@@ -23,8 +23,8 @@ type earlierRun struct {
 // those that are unreadable.
 func Past(
 	dir rundir.Directory, name string, started time.Time, load func(rundir.Directory) (rundir.Digest, error),
-) reports.Past {
-	past := reports.Past{Invalid: 1, Since: started}
+) results.Past {
+	past := results.Past{Invalid: 1, Since: started}
 	path, err := filepath.Abs(string(dir))
 	if err == nil {
 		path, err = filepath.EvalSymlinks(path) // runs/latest
@@ -62,7 +62,7 @@ func (s *pastSearch) add(d rundir.Digest, report string) bool {
 		return false
 	}
 	valid := d.Verdict == rundir.StatusValid.String()
-	s.found = append(s.found, earlierRun{reports.EarlierRun{Started: d.Started, Job: d.Job, Report: report}, valid})
+	s.found = append(s.found, earlierRun{results.EarlierRun{Started: d.Started, Job: d.Job, Report: report}, valid})
 	return valid
 }
 
@@ -83,7 +83,7 @@ func (s *pastSearch) inDirectories(parent string) {
 func (s *pastSearch) inNights(parent string) {
 	entries, _ := os.ReadDir(parent) // most stores have none
 	for _, entry := range slices.Backward(entries) {
-		var night reports.Night
+		var night results.Night
 		data, err := os.ReadFile(filepath.Join(parent, entry.Name(), "nightly.json"))
 		if err != nil || !bytes.Contains(data, []byte(s.name)) || json.Unmarshal(data, &night) != nil {
 			continue

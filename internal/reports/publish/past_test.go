@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
@@ -29,7 +29,7 @@ func TestThePastOfATestIsReadFromRunsAndFromRecordsOfNights(t *testing.T) {
 				save("test", "digest.json", day(n), d)
 			}
 			if d.Job.Link = "https://ci/" + verdict; kept != "runs" {
-				save("nightly", "nightly.json", day(n), reports.Night{Tests: []reports.NightTest{{Run: &reports.NightRun{Digest: d}}}})
+				save("nightly", "nightly.json", day(n), results.Night{Tests: []results.NightTest{{Run: &results.NightRun{Digest: d}}}})
 			}
 		}
 		dir, link := save("test", "run.json", day(6), nil), "../20261202T010000Z/report.html"

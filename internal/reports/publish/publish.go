@@ -4,6 +4,7 @@ package publish
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -59,17 +61,28 @@ func Run(r *rundir.Run, report *reports.Run, digest rundir.Digest) error {
 		path  string
 		write func(io.Writer, *reports.Run) error
 	}{{dir.Report(), reports.WriteHTML}, {dir.JUnit(), reports.WriteJUnit}, {dir.Summary(), reports.WriteSummary}} {
-		if err := writeReport(file.path, func(w io.Writer) error { return file.write(w, report) }); err != nil {
+		if err := writeReport(file.path, file.write, report); err != nil {
 			return err
 		}
 	}
 	return writePictures(dir, report)
 }
 
+// Night writes the page of a nightly run, and its other reports beside it.
+func Night(page string, n *results.Night) error {
+	dir := filepath.Dir(page)
+	return errors.Join(
+		files.WriteFile(filepath.Join(dir, rundir.StyleFile), reports.PageStyle()),
+		writeReport(page, reports.WriteNightHTML, n),
+		writeReport(filepath.Join(dir, "junit.xml"), reports.WriteNightJUnit, n),
+		writeReport(filepath.Join(dir, "summary.md"), reports.WriteNightSummary, n),
+	)
+}
+
 // writeReport replaces a file, unless its report cannot be made.
-func writeReport(path string, write func(io.Writer) error) error {
+func writeReport[R any](path string, write func(io.Writer, R) error, result R) error {
 	var text bytes.Buffer
-	if err := write(&text); err != nil {
+	if err := write(&text, result); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	return files.WriteFile(path, text.Bytes())

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // Trends is the page with the history of each test.
@@ -121,7 +121,7 @@ func nights(runs []Run, most int) []night {
 
 // testOfSearch matches the name of a run that a search or a repetition of its failure has made. Its group is the name
 // of the search.
-var testOfSearch = lazy.Compile(`^(.+?)(?:` + reports.Again + `|(?:` + reports.Again + `)?-\d+)$`)
+var testOfSearch = lazy.Compile(`^(.+?)(?:` + results.Again + `|(?:` + results.Again + `)?-\d+)$`)
 
 // withSearches returns the runs, in which the searches replace their tests. Each of those has a name of its own, so it
 // has no trend.
@@ -138,7 +138,7 @@ func (t *Trends) withSearches() []Run {
 func (t *Trends) tests() []*test {
 	byName, repeats := make(map[string][]Run), make(map[string][]Run)
 	for _, run := range t.withSearches() {
-		if of, repeat := strings.CutSuffix(run.Name, reports.Again); repeat && t.Name != run.Name {
+		if of, repeat := strings.CutSuffix(run.Name, results.Again); repeat && t.Name != run.Name {
 			repeats[of] = append(repeats[of], run)
 		} else if (t.Name == "" || run.Name == t.Name) && strings.Contains(strings.ToLower(run.Name),
 			strings.ToLower(t.Search)) {
@@ -240,7 +240,7 @@ var measures = []struct {
 	{"latency p99", func(r *Run) (float64, []float64) { return r.P99.Seconds(), nil }, seconds, false},
 }
 
-func seconds(v float64) string { return reports.Duration(time.Duration(v * float64(time.Second))) }
+func seconds(v float64) string { return words.Duration(time.Duration(v * float64(time.Second))) }
 
 func (t *test) measure() {
 	if t.Last.IsSearch {

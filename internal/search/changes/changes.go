@@ -18,7 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // Set has the changed files of a program. A nil set stands for a program without source on this machine.
@@ -73,11 +73,11 @@ func Read(ctx context.Context, sources []statements.Source, base string) (*Set, 
 
 // Report replaces the marks in the coverage of a search by what they say about the changed lines. A nil set leaves
 // them, because a worker has no source, and passes them on to the checker that has started it.
-func (s *Set) Report(coverage *reports.Coverage) {
+func (s *Set) Report(coverage *results.Coverage) {
 	if s == nil {
 		return
 	}
-	coverage.Changed = &reports.ChangedCode{Base: s.start.Commit, BaseChoice: s.start.Choice, Problems: s.problems}
+	coverage.Changed = &results.ChangedCode{Base: s.start.Commit, BaseChoice: s.start.Choice, Problems: s.problems}
 	for _, f := range s.files {
 		f.addTo(coverage.Changed, coverage.Marks)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // original is the text of a.go before a script changes it. The tests refer to its lines by number: the constant is in
@@ -135,10 +135,10 @@ func changesAfter(t *testing.T, script, base string, marks []byte) string {
 	if err != nil {
 		return "error: " + err.Error()
 	}
-	coverage := reports.Coverage{Marks: marks}
+	coverage := results.Coverage{Marks: marks}
 	set.Report(&coverage)
 	return cmp.Or(strings.Join(coverage.Changed.Problems, "; "),
-		lists.Join(coverage.Changed.Places, ", ", func(p reports.ChangedPlace) string {
+		lists.Join(coverage.Changed.Places, ", ", func(p results.ChangedPlace) string {
 			return p.String() + " " + string(p.State)
 		}))
 }
@@ -237,7 +237,7 @@ func FuzzNoLineOfAFileOutsideTheProgramHasRun(f *testing.F) {
 	f.Add("}\r\n`a\n\x00")
 	f.Fuzz(func(t *testing.T, text string) {
 		changed := file{Text: text, hunks: []workcopy.Hunk{{To: len(codeLines(text))}}}
-		var result reports.ChangedCode
+		var result results.ChangedCode
 		changed.addTo(&result, bytes.Repeat([]byte{1}, len(text)))
 		if result.Ran > 0 {
 			t.Errorf("%d lines of a file that was not compiled have run, want none", result.Ran)

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 // file is a changed Go file.
@@ -41,7 +41,7 @@ type measuredFile struct {
 const maxQuoted = 120
 
 // addTo adds the changed lines of the file to a result.
-func (f *file) addTo(result *reports.ChangedCode, marks []byte) {
+func (f *file) addTo(result *results.ChangedCode, marks []byte) {
 	// Only a file that was not compiled can have errors, and the parser returns a tree for it too.
 	syntax, _ := parser.ParseFile(token.NewFileSet(), "", f.Text, parser.ParseComments|parser.SkipObjectResolution)
 	m := measuredFile{
@@ -77,10 +77,10 @@ func (m *measuredFile) isInHead(at token.Pos) bool {
 }
 
 // ranCompletely is the state of a line of which all has run. Such lines are counted and not listed.
-const ranCompletely reports.LineState = ""
+const ranCompletely results.LineState = ""
 
 // addLines adds consecutive lines, and joins the neighbours that have the same state.
-func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
+func (m *measuredFile) addLines(result *results.ChangedCode, lines []codeLine) {
 	previous := ranCompletely
 	for _, line := range lines {
 		state := m.stateOf(line)
@@ -100,7 +100,7 @@ func (m *measuredFile) addLines(result *reports.ChangedCode, lines []codeLine) {
 
 // stateOf says in which way a line has not run completely. If several ways apply, it returns the first of the cases
 // below. If none does, it returns ranCompletely.
-func (m *measuredFile) stateOf(line codeLine) reports.LineState {
+func (m *measuredFile) stateOf(line codeLine) results.LineState {
 	var spans []statements.Span
 	for _, at := range line.positions {
 		// The span of the enclosing function matters only for removed code.
@@ -116,29 +116,29 @@ func (m *measuredFile) stateOf(line codeLine) reports.LineState {
 	case len(spans) == 0:
 		return m.whyUnmarked()
 	case !slices.ContainsFunc(spans, hasBegun):
-		return reports.LineNeverRan
+		return results.LineNeverRan
 	case spans[0].IsUncertain:
 		// Only the beginning of the line counts, so "case a, b:" has run once its branch has.
-		return reports.LineUncertain
+		return results.LineUncertain
 	case !lists.All(spans, wasTrue):
-		return reports.LineNeverTrue
+		return results.LineNeverTrue
 	case !lists.All(spans, wasFalse):
-		return reports.LineNeverFalse
+		return results.LineNeverFalse
 	case !lists.All(spans, hasBegun):
-		return reports.LineRanInPart
+		return results.LineRanInPart
 	}
 	return ranCompletely
 }
 
 // whyUnmarked returns the reason why a line of the file has no marks.
-func (m *measuredFile) whyUnmarked() reports.LineState {
+func (m *measuredFile) whyUnmarked() results.LineState {
 	switch {
 	case !m.isCompiled:
-		return reports.LineNotCompiled
+		return results.LineNotCompiled
 	case ast.IsGenerated(m.syntax):
-		return reports.LineGenerated
+		return results.LineGenerated
 	}
-	return reports.LineDeclares
+	return results.LineDeclares
 }
 
 // branchStart matches the first line of a branch, which is not reached through the code above it.
@@ -164,7 +164,7 @@ func countStatements(lines []string) int {
 // addRemoval lists the place from which code was removed, under the line that follows it now. The place is listed even
 // if a test has reached it, because the removed code may have had a condition that the test does not meet. hunk.To
 // must be positive.
-func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hunk) {
+func (m *measuredFile) addRemoval(result *results.ChangedCode, hunk workcopy.Hunk) {
 	gap := m.lines[hunk.To-1].end
 	if len(hunk.Removed) == 0 || m.isInHead(gap) {
 		return
@@ -174,16 +174,16 @@ func (m *measuredFile) addRemoval(result *reports.ChangedCode, hunk workcopy.Hun
 		// Reaching the code above a removed branch says nothing about it, so only the entry of the function counts.
 		span = function
 	}
-	var state reports.LineState
+	var state results.LineState
 	switch {
 	case !m.isCompiled:
-		state = reports.LineNotCompiled
+		state = results.LineNotCompiled
 	case !found:
-		state = reports.LineRemovedOutside
+		state = results.LineRemovedOutside
 	case m.isSet(span.Begun):
-		state = reports.LineRemoved
+		state = results.LineRemoved
 	default:
-		state = reports.LineRemovedUnreached
+		state = results.LineRemovedUnreached
 	}
 	result.Places = append(result.Places, m.placeOf(m.lines[min(hunk.To, len(m.lines)-1)], state))
 }
@@ -194,8 +194,8 @@ func (m *measuredFile) isSet(mark int) bool {
 }
 
 // placeOf returns the entry of the result for a single line in the given state.
-func (m *measuredFile) placeOf(line codeLine, state reports.LineState) reports.ChangedPlace {
-	return reports.ChangedPlace{
+func (m *measuredFile) placeOf(line codeLine, state results.LineState) results.ChangedPlace {
+	return results.ChangedPlace{
 		File:     m.name,
 		Line:     line.number,
 		LastLine: line.number,

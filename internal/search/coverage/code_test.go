@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -19,7 +20,7 @@ const (
 
 // coverageAfter returns the coverage of a program with 10 statements in 2 packages. Each test is given as the list of
 // the blocks that it has run.
-func coverageAfter(tests ...[]int) reports.Coverage {
+func coverageAfter(tests ...[]int) results.Coverage {
 	functions := []statements.Function{
 		{Package: "m/raft", Name: "Node.step", Blocks: []int{2, 3}},
 		{Package: "m/raft", Name: "Node.installSnapshot", File: "node.go", Line: 7, Blocks: []int{1}},
@@ -35,7 +36,7 @@ func coverageAfter(tests ...[]int) reports.Coverage {
 		}
 		c.Add(Test{Code: statements.Profile{Functions: functions, Ran: ran}}, 0)
 	}
-	return reports.Coverage{Code: packagesOf(&c.code)}
+	return results.Coverage{Code: packagesOf(&c.code)}
 }
 
 func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
@@ -44,7 +45,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 	// printed there.
 	const wordBefore, wordAfter = "decided", "seed"
 	for name, c := range map[string]struct {
-		coverage reports.Coverage
+		coverage results.Coverage
 		want     string
 	}{
 		"two tests": {
@@ -52,7 +53,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 			"50 % of 10 statements in 2 packages ran, and 2 functions never did: raft.Node.installSnapshot, m.<usage>",
 		},
 		"several workers": {
-			Merge([]reports.Coverage{{}, onlyStep, coverageAfter([]int{firstBlockOfStep, blockOfUsage}), {}}),
+			Merge([]results.Coverage{{}, onlyStep, coverageAfter([]int{firstBlockOfStep, blockOfUsage}), {}}),
 			"90 % of 10 statements in 2 packages ran, and 1 function never did: raft.Node.installSnapshot",
 		},
 		"everything ran": {
@@ -63,7 +64,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var text strings.Builder
-			if err := (&reports.Exploration{Coverage: c.coverage}).WriteText(&text, false); err != nil {
+			if err := reports.WriteSearchText(&text, &results.Exploration{Coverage: c.coverage}, false); err != nil {
 				t.Fatal(err)
 			}
 			if got := strings.Join(strings.Fields(text.String()), " "); !strings.Contains(got, c.want) {
@@ -76,7 +77,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 func TestThePageListsTheFunctionsThatNoTestRan(t *testing.T) {
 	var page strings.Builder
 	onlyStep := coverageAfter([]int{firstBlockOfStep, secondBlockOfStep})
-	if err := (&reports.Exploration{Coverage: onlyStep}).WriteHTML(&page); err != nil {
+	if err := reports.WriteSearchHTML(&page, &results.Exploration{Coverage: onlyStep}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"node.go:7", "&lt;usage&gt;"} {

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 
 // Counter adds up tests. It must be created with [New], and is not safe for concurrent use.
 type Counter struct {
-	reports.Coverage
+	results.Coverage
 	states map[string]bool
 	// checked has the checkers that had their input in some test.
 	checked map[string]bool
@@ -50,7 +50,7 @@ func New() *Counter {
 // Test is what one test has reached.
 type Test struct {
 	// ListedTest has no workload if the clients never began. Its faults and operations are taken from the results.
-	reports.ListedTest
+	results.ListedTest
 	Results []checkers.Result
 	// States has the result of [States] for the history of the test.
 	States map[string]bool
@@ -91,7 +91,7 @@ func (c *Counter) Add(t Test, at time.Duration) {
 
 // withListed returns the list with the test appended, or unchanged if it has no room. A valid test is listed without
 // its title.
-func withListed(listed []reports.ListedTest, t reports.ListedTest) []reports.ListedTest {
+func withListed(listed []results.ListedTest, t results.ListedTest) []results.ListedTest {
 	room := maxListedTotal
 	if t.Verdict == string(checkers.Valid) {
 		room = maxListedAny
@@ -115,12 +115,12 @@ func (c *Counter) addStates(states map[string]bool, at time.Duration) {
 	if n := len(c.Growth); n >= 2 && at-c.Growth[n-2].At < at/curveResolution {
 		c.Growth = c.Growth[:n-1]
 	}
-	c.Growth = append(c.Growth, reports.StatesAt{At: at, States: c.States})
+	c.Growth = append(c.Growth, results.StatesAt{At: at, States: c.States})
 }
 
 // Merge returns the coverage of several parts of one search. The parts may have seen the same states and the same
 // templates of log lines, so for these it takes the highest count of one part instead of the sum.
-func Merge(parts []reports.Coverage) reports.Coverage {
+func Merge(parts []results.Coverage) results.Coverage {
 	sum := New().Coverage
 	for i, part := range parts {
 		sum.Preloaded += part.Preloaded
@@ -153,9 +153,9 @@ func Merge(parts []reports.Coverage) reports.Coverage {
 }
 
 // untestedInBoth returns the entries of a that b has too, whatever reason b gives for them.
-func untestedInBoth(a, b []reports.Untested) []reports.Untested {
-	return lists.Filter(a, func(u reports.Untested) bool {
-		return slices.ContainsFunc(b, func(v reports.Untested) bool { return u.Kind == v.Kind && u.Name == v.Name })
+func untestedInBoth(a, b []results.Untested) []results.Untested {
+	return lists.Filter(a, func(u results.Untested) bool {
+		return slices.ContainsFunc(b, func(v results.Untested) bool { return u.Kind == v.Kind && u.Name == v.Name })
 	})
 }
 

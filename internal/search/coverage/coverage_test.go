@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // Registers the faults that schedule.Faults returns.
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
@@ -52,7 +52,7 @@ func TestAStateHasNoNamesAndNoAbsoluteTerms(t *testing.T) {
 // coverageOfOneTest returns the coverage of a search whose only test has the workload, has the fault twice, and skips
 // one of the checkers "traces" and "states". The search allows three workloads and three faults, of which "clock" is
 // impossible.
-func coverageOfOneTest(workload, fault, skipped string) reports.Coverage {
+func coverageOfOneTest(workload, fault, skipped string) results.Coverage {
 	results := []checkers.Result{{Evidence: &checkers.FaultsEvidence{ByName: map[string]int{fault: 2}}}}
 	for _, name := range []string{"traces", "states"} {
 		results = append(results,
@@ -70,8 +70,8 @@ func coverageOfOneTest(workload, fault, skipped string) reports.Coverage {
 }
 
 // whyUntested returns the reason why a fault, workload or check is untested, or "" if it is tested.
-func whyUntested(c reports.Coverage, name string) string {
-	if i := slices.IndexFunc(c.Untested, func(u reports.Untested) bool { return u.Name == name }); i >= 0 {
+func whyUntested(c results.Coverage, name string) string {
+	if i := slices.IndexFunc(c.Untested, func(u results.Untested) bool { return u.Name == name }); i >= 0 {
 		return c.Untested[i].Why
 	}
 	return ""
@@ -94,7 +94,7 @@ func TestWhatNoTestHasHadIsNamedWithItsReason(t *testing.T) {
 }
 
 func TestWhatOneWorkerHasTestedIsTested(t *testing.T) {
-	sum := Merge([]reports.Coverage{
+	sum := Merge([]results.Coverage{
 		coverageOfOneTest("register", "kill", "traces"),
 		coverageOfOneTest("set", "pause", "states"),
 	})
@@ -140,7 +140,7 @@ func TestTheListOfTestsIsBoundedButKeepsRoomForFailures(t *testing.T) {
 		t.Errorf("%d tests are listed, want %d", got, want)
 	}
 	// Of the second worker, only the failure finds room.
-	merged := Merge([]reports.Coverage{c.Coverage, c.Coverage}).Listed
+	merged := Merge([]results.Coverage{c.Coverage, c.Coverage}).Listed
 	if got, want := len(merged), maxListedAny+2; got != want {
 		t.Fatalf("%d tests of two workers are listed, want %d", got, want)
 	}

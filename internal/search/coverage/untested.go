@@ -7,8 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Scope is what the tests of a search could have tested.
@@ -28,12 +28,12 @@ type Scope struct {
 }
 
 // Result returns the coverage, with the faults, workloads and checks that no test has had.
-func (c *Counter) Result(scope Scope) reports.Coverage {
+func (c *Counter) Result(scope Scope) results.Coverage {
 	result := c.Coverage
 	result.Code = packagesOf(&c.code)
 	result.Marks = c.code.Marks
 	add := func(kind, name, why string) {
-		result.Untested = append(result.Untested, reports.Untested{Kind: kind, Name: name, Why: why})
+		result.Untested = append(result.Untested, results.Untested{Kind: kind, Name: name, Why: why})
 	}
 	for _, fault := range schedule.Faults() {
 		if name := fault.About().Name; c.Faults[name] == 0 {

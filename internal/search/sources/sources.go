@@ -7,9 +7,10 @@ package sources
 import (
 	"cmp"
 
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A Source proposes the tests of one kind.
@@ -25,7 +26,7 @@ type Source interface {
 type Reporter interface {
 	// Report adds to the result what the source has tried, what it has left untried, and why. The search calls it after
 	// its last test.
-	Report(result *reports.Exploration)
+	Report(result *results.Exploration)
 }
 
 // Use says what the search does with the run of a test.
@@ -52,7 +53,7 @@ func CountIfTested(o *trial.Outcome) Use {
 // InterruptionOf returns what the test of a script adds to its line in a table such as [reports.Stages]. A test that
 // the search has ended early adds nothing unless it has a result about its stage, because the table must show what is
 // still untested.
-func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
+func InterruptionOf(script rules.Rule, o *trial.Outcome) results.Interruption {
 	failed := o.HasFailed()
 	reach := script.ReachIn(o.Run.History)
 	if failed {
@@ -64,14 +65,14 @@ func InterruptionOf(script rules.Rule, o *trial.Outcome) reports.Interruption {
 	hasFailedInStage := failed && reach.Why == ""
 	switch {
 	case hasFailedInStage:
-		return reports.Interruption{Tests: 1, Failed: 1}
+		return results.Interruption{Tests: 1, Failed: 1}
 	case o.Decided() && len(reach.Evidence) > 0:
-		return reports.Interruption{Tests: 1, Reached: 1, Evidence: reports.Lines(reach.Evidence[0])}
+		return results.Interruption{Tests: 1, Reached: 1, Evidence: mask.Lines(reach.Evidence[0])}
 	case o.Decided() && reach.Unobserved != "":
-		return reports.Interruption{Tests: 1, Unconfirmed: 1, Why: reports.Lines(reach.Unobserved)}
+		return results.Interruption{Tests: 1, Unconfirmed: 1, Why: mask.Lines(reach.Unobserved)}
 	case !o.Interrupted:
 		// The test has run to its end, but none of the results above applies.
-		return reports.Interruption{Tests: 1, Why: reports.Lines(cmp.Or(reach.Why, o.Title()))}
+		return results.Interruption{Tests: 1, Why: mask.Lines(cmp.Or(reach.Why, o.Title()))}
 	}
-	return reports.Interruption{}
+	return results.Interruption{}
 }

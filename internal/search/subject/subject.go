@@ -15,11 +15,11 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -67,7 +67,7 @@ type Subject struct {
 	// Timing has the parameters for the kind of time in which the tests run.
 	Timing Timing
 	// Calibration is nil until the system has been measured.
-	Calibration *reports.Calibration
+	Calibration *results.Calibration
 	// HasMachines is true if the hooks of a library can compare the state machines.
 	HasMachines atomic.Bool
 
@@ -85,7 +85,7 @@ type Subject struct {
 	// OnlyRules has the rules of a search that tests nothing else. It is nil in a search with drawn tests.
 	OnlyRules []rules.Rule
 	// Rotation says what this search and the earlier ones of its series have tried. It may be nil.
-	Rotation *reports.Rotation
+	Rotation *results.Rotation
 
 	// DrawnTests counts the seeds that [Subject.NextSeed] has returned.
 	DrawnTests uint64
@@ -133,7 +133,7 @@ func (s *Subject) DescribeSystem() {
 
 // ApplyCalibration derives the description of the system and the limits of the tests from the measurements, for a
 // number of concurrent tests. The limits are generous, because they only cost time when a system fails.
-func (s *Subject) ApplyCalibration(measured reports.Calibration, parallel int) {
+func (s *Subject) ApplyCalibration(measured results.Calibration, parallel int) {
 	s.Calibration = &measured
 	// If no election was measured, the time of a start stands in for it, because a start includes an election.
 	election := cmp.Or(measured.Election, max(assumedElection, measured.Start))

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheOutcomeOfATestAndItsEffectOnASearch(t *testing.T) {
@@ -73,7 +73,7 @@ func TestASearchShowsEachCaveatOfItsTestsOnce(t *testing.T) {
 	var all Tally
 	all.Heed(Classify(&rundir.Judgement{Caveats: []string{"b"}}))
 	all.Heed(Classify(&rundir.Judgement{Caveats: []string{"b", "a"}}))
-	var e reports.Exploration
+	var e results.Exploration
 	all.Conclude(&e)
 	if want := []string{"a", "b"}; !slices.Equal(e.Notes, want) {
 		t.Errorf("the notes are %q, want %q", e.Notes, want)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 const (
@@ -20,14 +20,14 @@ const (
 
 // depthOf returns a clause for the headline of a valid search, which warns that the search has tested only a few of the
 // rules. It returns "" if the search has tested most of them.
-func depthOf(e *reports.Exploration) string {
+func depthOf(e *results.Exploration) string {
 	if e.RulesLeftOut > 0 {
 		return fmt.Sprintf(", but 0 of %s were tested; checker rules tries them",
 			words.Plural(e.RulesLeftOut, "applicable rule"))
 	}
-	applicable := len(e.Rules) - e.Rules.Count(reports.RuleNotApplicable)
-	held := e.Rules.Count(reports.RuleHeld)
-	untried := len(lists.Filter(e.Rules, func(r reports.Rule) bool { return r.NotTried }))
+	applicable := len(e.Rules) - e.Rules.Count(results.RuleNotApplicable)
+	held := e.Rules.Count(results.RuleHeld)
+	untried := len(lists.Filter(e.Rules, func(r results.Rule) bool { return r.NotTried }))
 	clause := fmt.Sprintf(", but only %d of %s were tested", held, words.Plural(applicable, "applicable rule"))
 	switch {
 	case float64(untried) > maxUntriedShare*float64(applicable):
@@ -41,7 +41,7 @@ func depthOf(e *reports.Exploration) string {
 
 // budgetFor estimates the budget with which a search at the same pace would also try the given number of further rules.
 // It is at least twice the time of this search.
-func budgetFor(e *reports.Exploration, untried int) time.Duration {
+func budgetFor(e *results.Exploration, untried int) time.Duration {
 	spent := max(e.Budget, e.Spent)
 	perTest := spent / time.Duration(max(1, e.Tests))
 	return spent + max(spent, perTest*time.Duration(testsPerRule*untried))

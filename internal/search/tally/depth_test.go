@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {
@@ -38,12 +38,12 @@ func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			e := reports.Exploration{Budget: budget, RulesLeftOut: c.leftOut, Rules: slices.Concat(
+			e := results.Exploration{Budget: budget, RulesLeftOut: c.leftOut, Rules: slices.Concat(
 				// This rule must not count among the 20.
-				reports.Checklist{{Result: reports.RuleNotApplicable}},
-				slices.Repeat(reports.Checklist{{Result: reports.RuleHeld}}, c.held),
-				slices.Repeat(reports.Checklist{{Result: reports.RuleNotReached}}, c.missed),
-				slices.Repeat(reports.Checklist{{Result: reports.RuleNotReached, NotTried: true}}, c.untried),
+				results.Checklist{{Result: results.RuleNotApplicable}},
+				slices.Repeat(results.Checklist{{Result: results.RuleHeld}}, c.held),
+				slices.Repeat(results.Checklist{{Result: results.RuleNotReached}}, c.missed),
+				slices.Repeat(results.Checklist{{Result: results.RuleNotReached, NotTried: true}}, c.untried),
 			)}
 			var counted Tally
 			counted.Add(Passed, tests)

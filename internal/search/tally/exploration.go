@@ -5,20 +5,21 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Conclude writes the numbers and the verdict to an exploration. The failures and the coverage of e must be complete,
 // because the headline counts them.
-func (t *Tally) Conclude(e *reports.Exploration) {
+func (t *Tally) Conclude(e *results.Exploration) {
 	e.Tests = t.Tests()
 	e.Decided = t.decided()
 	e.Calm = t.counts[Calm]
 	e.Failed = t.counts[Failed]
-	e.Obstacle = reports.Obstacle{Status: int(t.obstacle.Status), Reason: reports.Lines(t.obstacle.Reason)}
+	e.Obstacle = results.Obstacle{Status: int(t.obstacle.Status), Reason: mask.Lines(t.obstacle.Reason)}
 	e.LeftOut = t.leftOut
 	e.Named = t.named
 	e.Features = t.features
@@ -37,13 +38,13 @@ func (t *Tally) Conclude(e *reports.Exploration) {
 	}
 	e.Status = int(verdict.Status)
 	e.Verdict = verdict.Status.String()
-	e.Headline = reports.Lines(t.qualified(verdict).Reason)
+	e.Headline = mask.Lines(t.qualified(verdict).Reason)
 }
 
 // writeRemarks writes the caveats, the observations that were set aside, and the warnings to an exploration.
-func (t *Tally) writeRemarks(e *reports.Exploration) {
-	e.Caveats = lists.Map(t.caveats, reports.Lines)
-	e.SetAside = lists.Map(t.setAside, reports.Lines)
+func (t *Tally) writeRemarks(e *results.Exploration) {
+	e.Caveats = lists.Map(t.caveats, mask.Lines)
+	e.SetAside = lists.Map(t.setAside, mask.Lines)
 	isNew := func(caveat string) bool { return !slices.Contains(e.Notes, caveat) }
 	e.Notes = append(e.Notes, lists.Filter(e.Caveats, isNew)...)
 	if len(e.SetAside) > 1 {
@@ -53,25 +54,25 @@ func (t *Tally) writeRemarks(e *reports.Exploration) {
 	}
 	for _, w := range t.warnings {
 		if !slices.ContainsFunc(e.FirstWarnings, func(first rundir.Warning) bool { return first.Kind == w.Kind }) {
-			e.FirstWarnings = append(e.FirstWarnings, rundir.Warning{Kind: w.Kind, Text: reports.Lines(w.Text)})
+			e.FirstWarnings = append(e.FirstWarnings, rundir.Warning{Kind: w.Kind, Text: mask.Lines(w.Text)})
 		}
 	}
-	e.Warnings = lists.Union(e.Warnings, lists.Map(t.Warnings(), reports.Lines))
+	e.Warnings = lists.Union(e.Warnings, lists.Map(t.Warnings(), mask.Lines))
 }
 
 // Absorb returns err unless a test has found a violation. In that case it adds err to the notes of e and returns nil,
 // because the violation counts in spite of the error.
-func (t *Tally) Absorb(e *reports.Exploration, err error) error {
+func (t *Tally) Absorb(e *results.Exploration, err error) error {
 	if err == nil || t.counts[Violation] == 0 {
 		return err
 	}
-	e.Notes = append(e.Notes, "the search or its results are incomplete: "+reports.Lines(err.Error()))
+	e.Notes = append(e.Notes, "the search or its results are incomplete: "+mask.Lines(err.Error()))
 	return nil
 }
 
 // Of returns the tally with which an exploration was concluded, except that it has only the first warning of each kind.
 // It counts the violations from e.Failures, so every test with a violation must be in one of them.
-func Of(e *reports.Exploration) Tally {
+func Of(e *results.Exploration) Tally {
 	var t Tally
 	for _, failure := range e.Failures {
 		t.Add(Violation, failure.Tests)

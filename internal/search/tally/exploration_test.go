@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestEachCaveatAndKindOfWarningOfAWorkerReachesTheSummaryOnce(t *testing.T) {
@@ -14,10 +14,10 @@ func TestEachCaveatAndKindOfWarningOfAWorkerReachesTheSummaryOnce(t *testing.T) 
 	states := rundir.Warning{Kind: "states", Text: "the states differ"}
 	var worker Tally
 	worker.Heed(Test{Caveats: []string{"not compared"}, Warnings: []rundir.Warning{firstSlow, secondSlow, states}})
-	var part reports.Exploration
+	var part results.Exploration
 	worker.Conclude(&part)
 	// The summary already has the caveat among the notes of the worker, and must not add it again.
-	all := reports.Exploration{Notes: part.Notes}
+	all := results.Exploration{Notes: part.Notes}
 	sum := Of(&part)
 	sum.Conclude(&all)
 	wantWarnings := []rundir.Warning{firstSlow, states}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
@@ -22,13 +22,13 @@ func TestTheVerdictOfWorkersNamesTheirKnownFindings(t *testing.T) {
 	// Each of three workers runs one test.
 	for _, crashes := range []int{3, 0, 1} {
 		var worker Tally
-		var part reports.Exploration
+		var part results.Exploration
 		worker.Add(Passed, 1)
 		worker.AddKnown(withCrashes(crashes), "")
 		worker.Conclude(&part)
 		sum.Merge(Of(&part))
 	}
-	var all reports.Exploration
+	var all results.Exploration
 	sum.Conclude(&all)
 	const want = "No new violation in 3 tests with 0 faults; known findings in 2 tests"
 	if got := rundir.Status(all.Status); got != rundir.StatusValid {
@@ -63,7 +63,7 @@ func TestASearchIsNotValidIfKnownFindingsCutOffMostOfItsTests(t *testing.T) {
 			for range c.tests {
 				worker.AddKnown([]known.Count{{Kind: c.kind, Count: 1}}, "")
 			}
-			var part reports.Exploration
+			var part results.Exploration
 			worker.Conclude(&part)
 			sum.Merge(Of(&part))
 			if got := sum.Verdict(); got.Status != c.want {
@@ -83,7 +83,7 @@ func TestOnlyTheFirstTestWithAKnownFindingIsKept(t *testing.T) {
 	if worker.AddKnown(outage(), "second") {
 		t.Error("AddKnown() = true for the second test, want false")
 	}
-	var part reports.Exploration
+	var part results.Exploration
 	worker.Conclude(&part)
 	if len(part.Known) != 1 {
 		t.Fatalf("the known findings are %v, want only the outage", part.Known)

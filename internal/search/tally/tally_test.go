@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheVerdictOfATally(t *testing.T) {
@@ -83,10 +83,10 @@ func TestANamedFaultMustTakeEffectInSomeTest(t *testing.T) {
 // throughJSON returns the tally that is read from the result of a worker.
 func throughJSON(t *testing.T, part Tally) Tally {
 	t.Helper()
-	var sent, received reports.Exploration
+	var sent, received results.Exploration
 	// Of counts the violations from the failures, which Conclude does not write.
 	if part.Count(Violation) > 0 {
-		sent.Failures = []reports.Failure{{Tests: part.Count(Violation)}}
+		sent.Failures = []results.Failure{{Tests: part.Count(Violation)}}
 	}
 	part.Conclude(&sent)
 	data, err := json.Marshal(sent)

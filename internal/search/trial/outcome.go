@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -62,7 +63,7 @@ func LoadOutcome(dir harness.Directory) (*Outcome, error) {
 
 // Title returns one line that says how the test has ended.
 func (o *Outcome) Title() string {
-	return reports.Lines(cmp.Or(o.Judgement.Title, o.Judgement.Headline))
+	return mask.Lines(cmp.Or(o.Judgement.Title, o.Judgement.Headline))
 }
 
 // Report returns the path of the page of the run.

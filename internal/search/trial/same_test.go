@@ -6,13 +6,14 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
-	failed := func(kind, lastLine string) (*Outcome, reports.Failure) {
+	failed := func(kind, lastLine string) (*Outcome, results.Failure) {
 		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{lastLine}}}}}
 		j := &harness.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
 		return &Outcome{Judgement: j, Run: new(reports.Run)}, tally.FailureOf(j, &j.Results[0])
@@ -20,7 +21,7 @@ func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
 	for kind, want := range map[string]bool{"lost-write": true, "crash": false} {
 		first, a := failed(kind, "panic: the log has a gap")
 		second, b := failed(kind, "panic: the snapshot is missing")
-		var search reports.Exploration
+		var search results.Exploration
 		tally.CollectFailure(&search, a)
 		inSearch := tally.CollectFailure(&search, b) == nil
 		answer, _ := second.AnswerTo(first.Failure())

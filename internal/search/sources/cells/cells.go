@@ -9,11 +9,11 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -29,7 +29,7 @@ const (
 type Source struct {
 	subject *subject.Subject
 	// table has a line for each of [rules.Cells], or none in a search without scripts.
-	table reports.Stages
+	table results.Stages
 	// cells has the cells that this shard can still test.
 	cells []*cell
 	// byName also has the cells that were given up, because their tests may still run.
@@ -46,10 +46,10 @@ func New(of *subject.Subject) *Source {
 		return s
 	}
 	all := rules.Cells()
-	s.table = make(reports.Stages, len(all))
+	s.table = make(results.Stages, len(all))
 	for i, rule := range all {
 		line := &s.table[i]
-		*line = reports.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
+		*line = results.Interruption{Procedure: rule.Cell.Procedure, Stage: rule.Cell.Stage, By: rule.Cell.Interruption}
 		line.Why = of.WhyUntestable(rule)
 		if s.hasHabit(rule.Cell.Habit) {
 			// Some public bugs need the habit of their cell. The cell is copied, because the rule only points to it.
@@ -101,7 +101,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 }
 
 // Report adds the table of the stages, in which an untried cell has no test.
-func (s *Source) Report(result *reports.Exploration) { result.Stages = s.table }
+func (s *Source) Report(result *results.Exploration) { result.Stages = s.table }
 
 // HasUntriedLikelyCell reports whether the next cell has had public bugs, but no test yet.
 func (s *Source) HasUntriedLikelyCell() bool {
@@ -140,7 +140,7 @@ func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
 // A cell is one entry in the table of stages and interruptions, such as a restart while a snapshot is being sent.
 type cell struct {
 	rules.Rule
-	line *reports.Interruption
+	line *results.Interruption
 	// begun counts the tests of the cell, including the ones that still run.
 	begun int
 }

@@ -8,12 +8,12 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // manySeeds is a number of seeds that is enough for every random choice that these tests look for to occur.
@@ -38,9 +38,9 @@ func TestAnOutcomeCountsInTheLineOfItsCell(t *testing.T) {
 	o := subjecttest.Ran(t, "")
 	o.Test = *next
 	s.Observe(o)
-	var result reports.Exploration
+	var result results.Exploration
 	s.Report(&result)
-	tried := lists.Filter(result.Stages, func(line reports.Interruption) bool { return line.Tests > 0 })
+	tried := lists.Filter(result.Stages, func(line results.Interruption) bool { return line.Tests > 0 })
 	if len(tried) != 1 || next.Rule() != tried[0].Procedure+"."+tried[0].Stage+"."+tried[0].By {
 		t.Errorf("the tried cells are %+v, want only %s", tried, next.Rule())
 	}
@@ -112,7 +112,7 @@ func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
 func TestALikelyCellWaitsForTheOthersIfNoTestObservesItsStage(t *testing.T) {
 	s := newDurableSource()
 	c := cellNamed(t, s, "replay.alone.late-to-node")
-	c.line.Add(reports.Interruption{Tests: unobservedTests})
+	c.line.Add(results.Interruption{Tests: unobservedTests})
 	playCells(s, countLikely(s)-1)
 	if c.begun != 0 {
 		t.Errorf("%s had %d tests before the other likely cells had theirs, want 0", c.Name, c.begun)
@@ -122,7 +122,7 @@ func TestALikelyCellWaitsForTheOthersIfNoTestObservesItsStage(t *testing.T) {
 func TestALikelyCellKeepsItsPriorityIfOneTestObservesItsStage(t *testing.T) {
 	s := newDurableSource()
 	c := cellNamed(t, s, "replay.alone.late-to-node")
-	c.line.Add(reports.Interruption{Tests: unobservedTests, Reached: 1})
+	c.line.Add(results.Interruption{Tests: unobservedTests, Reached: 1})
 	playCells(s, countLikely(s))
 	if c.begun == 0 {
 		t.Errorf("%s had no test in the first turn of the likely cells, want one", c.Name)
@@ -180,7 +180,7 @@ func TestNoCellKillsANodeThatKeepsNoData(t *testing.T) {
 
 func TestTheTableSaysWhyANodeThatKeepsNoDataIsNotRestarted(t *testing.T) {
 	s := newSourceWithoutData()
-	i := slices.IndexFunc(s.table, func(c reports.Interruption) bool { return c.By == "node-restart" })
+	i := slices.IndexFunc(s.table, func(c results.Interruption) bool { return c.By == "node-restart" })
 	if i < 0 {
 		t.Fatal("the table has no line for node-restart, want some")
 	}
@@ -335,7 +335,7 @@ func TestACellGetsItsHabitAndIsLikelyOnlyIfTheSystemHasTheHabit(t *testing.T) {
 
 func TestASeriesOfShortSearchesTriesEachCellBeforeItRepeatsOne(t *testing.T) {
 	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
-	subj.Rotation = new(reports.Rotation)
+	subj.Rotation = new(results.Rotation)
 	o := subjecttest.Ran(t, "")
 	tried := make(map[string]bool)
 	for range 2 {

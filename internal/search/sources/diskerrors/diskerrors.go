@@ -11,18 +11,18 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Source advances the series of disk errors.
 type Source struct {
 	subject *subject.Subject
 	// table has a line for each of [rules.DiskErrors], or none in a search without scripts.
-	table reports.Stages
+	table results.Stages
 	// series has the series that this shard can test.
 	series []*diskSeries
 }
@@ -42,10 +42,10 @@ func New(of *subject.Subject) *Source {
 		return s
 	}
 	all := rules.DiskErrors()
-	s.table = make(reports.Stages, len(all))
+	s.table = make(results.Stages, len(all))
 	for i, series := range all {
 		line := &s.table[i]
-		*line = reports.Interruption{Procedure: series.Procedure, Stage: series.Operation, By: "disk-error"}
+		*line = results.Interruption{Procedure: series.Procedure, Stage: series.Operation, By: "disk-error"}
 		line.Why = of.WhyUntestable(series.Scripts[0])
 		// The shards are numbered from 1, and take the series in turn.
 		isOfThisShard := i%of.Shards == of.Shard-1
@@ -114,7 +114,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 }
 
 // Report adds the table of the series, in which an untried one has no test.
-func (s *Source) Report(result *reports.Exploration) { result.DiskErrors = s.table }
+func (s *Source) Report(result *results.Exploration) { result.DiskErrors = s.table }
 
 // nextSeries returns the series that has come least far, or nil. A series has one test at a time, because the outcome
 // decides which operation fails next.
@@ -145,7 +145,7 @@ func (s *Source) lastTried(series *diskSeries) int {
 // procedure completes without the error, and the next pass has other habits.
 type diskSeries struct {
 	rules.DiskSeries
-	line *reports.Interruption
+	line *results.Interruption
 	// passes counts the passes that have ended.
 	passes int
 	// next is the index in Scripts of the running test, or else of the next one.

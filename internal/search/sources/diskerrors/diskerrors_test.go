@@ -7,10 +7,10 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testing.T) {
@@ -78,7 +78,7 @@ func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
 
 func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
 	s := New(subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */))
-	var result reports.Exploration
+	var result results.Exploration
 	s.Report(&result)
 	if got := s.NextPass(); got != 0 {
 		t.Errorf("NextPass() = %d, want 0", got)
@@ -90,7 +90,7 @@ func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
 
 func TestASeriesOfShortSearchesContinuesWithTheDiskErrorThatHasWaitedLongest(t *testing.T) {
 	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
-	subj.Rotation = new(reports.Rotation)
+	subj.Rotation = new(results.Rotation)
 	var tried []string
 	for range len(New(subj).series) + 1 {
 		subj.Rotation = subj.Rotation.Next()

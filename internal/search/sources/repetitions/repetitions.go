@@ -6,11 +6,11 @@ package repetitions
 import (
 	"math/rand/v2"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // randomStream selects the stream of random numbers from which this source draws for a seed. Its value is arbitrary,
@@ -29,8 +29,8 @@ type Source struct {
 func New(s *subject.Subject) *Source { return &Source{subject: s} }
 
 // AddIfHeld adds a rule to the ones that are repeated, if its result in the checklist says that it has held.
-func (s *Source) AddIfHeld(rule rules.Rule, result reports.RuleResult) {
-	if result == reports.RuleHeld {
+func (s *Source) AddIfHeld(rule rules.Rule, result results.RuleResult) {
+	if result == results.RuleHeld {
 		s.held = append(s.held, rule)
 	}
 }

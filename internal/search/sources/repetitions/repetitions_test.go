@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
@@ -19,7 +19,7 @@ func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
 	s := New(subj)
 	held := rules.All[:2]
 	for _, rule := range held {
-		s.AddIfHeld(rule, reports.RuleHeld)
+		s.AddIfHeld(rule, results.RuleHeld)
 	}
 	// Each test draws one of the two values of the habit, so this many are practically certain to draw both.
 	const tests = 40
@@ -48,8 +48,8 @@ func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
 
 func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
 	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
-	s.AddIfHeld(rules.All[0], reports.RuleNotApplicable)
-	s.AddIfHeld(rules.All[1], reports.RuleNotReached)
+	s.AddIfHeld(rules.All[0], results.RuleNotApplicable)
+	s.AddIfHeld(rules.All[1], results.RuleNotReached)
 	if next, err := s.Next(); next != nil || err != nil {
 		t.Errorf("got the test %+v and the error %v, want neither", next, err)
 	}
@@ -58,11 +58,11 @@ func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
 func TestOnlyTheRulesThatHeldAreVariedAndUnderOtherNames(t *testing.T) {
 	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
 	varied := s.Varied()
-	s.AddIfHeld(rules.All[1], reports.RuleNotReached)
+	s.AddIfHeld(rules.All[1], results.RuleNotReached)
 	if next, err := varied.Next(); next != nil || err != nil {
 		t.Fatalf("got the test %+v and the error %v before a rule held, want neither", next, err)
 	}
-	s.AddIfHeld(rules.All[0], reports.RuleHeld)
+	s.AddIfHeld(rules.All[0], results.RuleHeld)
 	const tests, leastVariations = 40, 8
 	variations := make(map[string]bool)
 	for range tests {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
@@ -12,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // notApplicableIfSetAside returns line unchanged, unless the rule has held only because its run has set an observation
@@ -60,44 +61,44 @@ func (s *Source) measureKeysLag(o *trial.Outcome) {
 
 // ObserveSituation records in a line of the checklist whether the script has reached the situation of its rule, and the
 // evidence for that.
-func ObserveSituation(line *reports.Rule, reach rules.Reach) {
-	line.Evidence = lists.Map(reach.Evidence, reports.Lines)
+func ObserveSituation(line *results.Rule, reach rules.Reach) {
+	line.Evidence = lists.Map(reach.Evidence, mask.Lines)
 	switch {
 	case reach.Forbidden:
 		// This case comes first, because reach.Why then describes the forbidden behaviour, not an absent situation.
-		line.Observed = reports.SituationUnobserved
+		line.Observed = results.SituationUnobserved
 	case reach.Why != "":
-		line.Observed = reports.SituationAbsent
+		line.Observed = results.SituationAbsent
 	case reach.Unobserved != "":
-		line.Observed = reports.SituationUnobserved
+		line.Observed = results.SituationUnobserved
 	default:
-		line.Observed = reports.SituationConfirmed
+		line.Observed = results.SituationConfirmed
 	}
 }
 
 // resultOf returns what the run of a script says about its rule.
-func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.RuleResult, why string) {
+func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result results.RuleResult, why string) {
 	violation := o.CountedViolation()
 	// A run that has gone wrong says nothing about its rule. Several cases may apply, and the first one gives the
 	// reason, so a suspect violation comes before any other, and a node that did not start before any other failure.
 	switch {
 	case o.IsSuspect(violation):
-		return reports.RuleNotReached, "the machine was overloaded: " + o.Title()
+		return results.RuleNotReached, "the machine was overloaded: " + o.Title()
 	case violation != nil:
 		// Only the end of the search shows whether this test is the first with its bug. If it is, the search replaces
 		// this result and its reason.
-		return reports.RuleNotReached, "its run failed like an earlier test: " + o.Title()
+		return results.RuleNotReached, "its run failed like an earlier test: " + o.Title()
 	case o.HasKnown():
-		return reports.RuleNotReached, "a known finding occurred"
+		return results.RuleNotReached, "a known finding occurred"
 	case o.Stuck:
-		return reports.RuleNotReached, trial.ErrStuck.Error()
+		return results.RuleNotReached, trial.ErrStuck.Error()
 	case o.Interrupted && !o.Decided():
-		return reports.RuleNotReached, "the search ended first"
+		return results.RuleNotReached, "the search ended first"
 	case o.NodeDidNotStart() && o.Plan.Nodes != subject.CalibrationNodes:
-		return reports.RuleNotReached, trial.ClustersOf(o.Plan.Nodes) + " do not start" +
+		return results.RuleNotReached, trial.ClustersOf(o.Plan.Nodes) + " do not start" +
 			s.ifSystemFile("; `cluster-sizes` lists those that do")
 	case len(o.Judgement.Failures) > 0:
-		return reports.RuleNotReached, o.Title()
+		return results.RuleNotReached, o.Title()
 	}
 	undecided := ""
 	if !o.Decided() {
@@ -113,7 +114,7 @@ func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result reports.R
 	case reach.NoSnapshot:
 		line.Why += s.ifSystemFile("; `vary` has no threshold for snapshots")
 	}
-	return reports.RuleResult(line.Result), reports.Lines(line.Why)
+	return results.RuleResult(line.Result), mask.Lines(line.Why)
 }
 
 // ifSystemFile returns advice about a key of the system file, or "" if the user has no such file.

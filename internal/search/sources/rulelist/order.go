@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // ownRules returns the rules that this search, or this shard of it, is to test. The calibration may still show that
@@ -27,7 +27,7 @@ func (s *Source) ownRules() (own []rules.Rule) {
 // listedRule is a rule with its line of the checklist.
 type listedRule struct {
 	rules.Rule
-	line *reports.Rule
+	line *results.Rule
 }
 
 // isUrgent reports whether a rule moves to the front of those that still wait when the calibration ends.
@@ -38,15 +38,15 @@ func playedRounds(rule rules.Rule) int { return max(rule.Rounds, 1) * max(rule.R
 
 // newChecklist returns a checklist in which no rule has run yet, and its rules in the order in which they are to run.
 // Each of those points to its line in the checklist. See runningOrder for runsAll.
-func newChecklist(own []rules.Rule, runsAll bool) (reports.Checklist, []listedRule) {
-	lines := lists.Map(own, func(rule rules.Rule) reports.Rule {
-		return reports.Rule{
+func newChecklist(own []rules.Rule, runsAll bool) (results.Checklist, []listedRule) {
+	lines := lists.Map(own, func(rule rules.Rule) results.Rule {
+		return results.Rule{
 			Name:      rule.Name,
 			Topic:     rule.Topic,
 			Section:   rule.Section,
 			Statement: rule.Statement,
 			Situation: rule.Situation,
-			Result:    reports.RuleNotReached,
+			Result:    results.RuleNotReached,
 			Why:       "the search ended first",
 			NotTried:  true,
 		}

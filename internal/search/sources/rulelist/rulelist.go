@@ -6,14 +6,15 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // MaxAttempts is how often a search that runs all its rules plays a script whose runs are undecided. One such run can
@@ -26,10 +27,10 @@ type Source struct {
 	// note adds a remark to the result of the search.
 	note func(format string, args ...any)
 	// onResult gets the result of each rule whose script has run.
-	onResult func(rules.Rule, reports.RuleResult)
+	onResult func(rules.Rule, results.RuleResult)
 
 	// lines is the checklist, with one line for each rule of this source.
-	lines reports.Checklist
+	lines results.Checklist
 	// byName has all rules of this source, including those that have begun. They point into lines.
 	byName map[string]listedRule
 	// waiting has the rules that have not begun, in the order in which they are to run.
@@ -42,7 +43,7 @@ type Source struct {
 
 // New returns the source of a search that is not calibrated yet. It passes remarks about the system to note, and the
 // result of each rule to onResult.
-func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.Rule, reports.RuleResult)) *Source {
+func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.Rule, results.RuleResult)) *Source {
 	s := &Source{
 		subject: subj, note: note, onResult: onResult,
 		byName: make(map[string]listedRule), undecidedRuns: make(map[string]int),
@@ -134,7 +135,7 @@ func (s *Source) scriptTest(rule rules.Rule) (trial.Test, schedule.Support) {
 
 // markNotApplicable records in the line of the rule that its script cannot run, and what is missing.
 func (r listedRule) markNotApplicable(support schedule.Support) {
-	r.line.Result = reports.RuleNotApplicable
+	r.line.Result = results.RuleNotApplicable
 	r.line.NotTried = false
 	r.line.Why = support.Why
 	r.line.Lack = support.Lack
@@ -148,20 +149,20 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	reach := rule.With(o.Faults.Script.May).ReachIn(o.Run.History)
 	line.Took = o.Took
 	line.Result, line.Why = s.resultOf(o, reach)
-	line.NotTried = o.Interrupted && line.Result == reports.RuleNotReached && !o.AffectsResult()
+	line.NotTried = o.Interrupted && line.Result == results.RuleNotReached && !o.AffectsResult()
 	if !line.NotTried {
 		s.subject.Rotation.MarkTried(rule.Name)
 	}
-	if line.Result != reports.RuleNotApplicable {
+	if line.Result != results.RuleNotApplicable {
 		ObserveSituation(line, reach)
 	}
 	// The script could run, so whatever is missing is the system's. That includes a node that never leads, if the
 	// script has to elect it.
-	if line.Result == reports.RuleNotApplicable || reach.Witness {
+	if line.Result == results.RuleNotApplicable || reach.Witness {
 		line.Lack = faultspec.SystemLacks
 	}
-	if line.Result == reports.RuleHeld {
-		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return reports.Lines(m.String()) })
+	if line.Result == results.RuleHeld {
+		line.Story = lists.Map(reach.Story, func(m evidence.Move) string { return mask.Lines(m.String()) })
 	}
 	if reach.Serial != "" {
 		s.note("%s", reach.Serial)
@@ -177,7 +178,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	switch {
 	case reach.Why == "" || o.AffectsResult():
 		return sources.Count
-	case s.subject.OnlyRules != nil && line.Result == reports.RuleNotReached:
+	case s.subject.OnlyRules != nil && line.Result == results.RuleNotReached:
 		line.Report = o.Report()
 		return sources.Keep
 	default:
@@ -194,12 +195,12 @@ func isUnexplained(o *trial.Outcome) bool {
 
 // Undecided returns the names of the rules that have reached their situations in all attempts, but without a verdict.
 func (s *Source) Undecided() []string {
-	names := lists.Map(s.lines, func(line reports.Rule) string { return line.Name })
+	names := lists.Map(s.lines, func(line results.Rule) string { return line.Name })
 	return lists.Filter(names, func(name string) bool { return s.undecidedRuns[name] >= MaxAttempts })
 }
 
 // Report adds the checklist. A rule for which there was no time is untried, unless it does not apply anyway.
-func (s *Source) Report(result *reports.Exploration) {
+func (s *Source) Report(result *results.Exploration) {
 	if !s.isListed {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -18,7 +19,7 @@ import (
 )
 
 func newSource(subj *subject.Subject) *Source {
-	return New(subj, func(string, ...any) {}, func(rules.Rule, reports.RuleResult) {})
+	return New(subj, func(string, ...any) {}, func(rules.Rule, results.RuleResult) {})
 }
 
 func TestTheShardsDivideTheRules(t *testing.T) {
@@ -49,7 +50,7 @@ func TestASearchHasNoRulesIfTheUserHasChosenItsTests(t *testing.T) {
 func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
 	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */))
 	s.EndCalibration(true /* isListed */, true /* hasServed */)
-	var result reports.Exploration
+	var result results.Exploration
 	s.Report(&result)
 	for _, c := range []struct {
 		rule         string
@@ -61,7 +62,7 @@ func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
 		{rule: "log-survives-restart", wantNotTried: false},
 	} {
 		t.Run(c.rule, func(t *testing.T) {
-			i := slices.IndexFunc(result.Rules, func(line reports.Rule) bool { return line.Name == c.rule })
+			i := slices.IndexFunc(result.Rules, func(line results.Rule) bool { return line.Name == c.rule })
 			if i < 0 {
 				t.Fatal("the checklist has no line for the rule, want one")
 			}
@@ -117,14 +118,14 @@ func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) 
 		name    string
 		verdict checkers.Verdict
 		reach   rules.Reach
-		want    reports.RuleResult
+		want    results.RuleResult
 	}{
-		{"reached", checkers.Valid, rules.Reach{}, reports.RuleHeld},
-		{"undecided", checkers.Unknown, rules.Reach{}, reports.RuleNotReached},
-		{"missed", checkers.Valid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
-		{"unfit", checkers.Valid, rules.Reach{Why: "no status", Unfit: true}, reports.RuleNotApplicable},
-		{"unobserved", checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, reports.RuleHeld},
-		{"failed elsewhere", checkers.Invalid, rules.Reach{Why: "too late"}, reports.RuleNotReached},
+		{"reached", checkers.Valid, rules.Reach{}, results.RuleHeld},
+		{"undecided", checkers.Unknown, rules.Reach{}, results.RuleNotReached},
+		{"missed", checkers.Valid, rules.Reach{Why: "too late"}, results.RuleNotReached},
+		{"unfit", checkers.Valid, rules.Reach{Why: "no status", Unfit: true}, results.RuleNotApplicable},
+		{"unobserved", checkers.Valid, rules.Reach{Unobserved: "no key is visible"}, results.RuleHeld},
+		{"failed elsewhere", checkers.Invalid, rules.Reach{Why: "too late"}, results.RuleNotReached},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := subjecttest.Ran(t, "" /* kind */, checkers.Result{Verdict: c.verdict})
@@ -155,7 +156,7 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 
 func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
 	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
-	subj.Rotation = new(reports.Rotation)
+	subj.Rotation = new(results.Rotation)
 	var tried []string
 	for range 4 {
 		subj.Rotation = subj.Rotation.Next()
@@ -194,7 +195,7 @@ func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
 			}
 			s.Observe(o)
 		}
-		hasHeld := s.lines[0].Result == reports.RuleHeld
+		hasHeld := s.lines[0].Result == results.RuleHeld
 		if len(seeds) != wantRuns || hasHeld != (undecided < MaxAttempts) || hasHeld != (len(s.Undecided()) == 0) {
 			t.Errorf("with %d undecided runs, %d seeds have run, and the rule is %s", undecided, len(seeds), s.lines[0].Result)
 		}

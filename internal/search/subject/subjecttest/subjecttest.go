@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -41,7 +42,7 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 		Shards:    1,
 	}
 	s.System.Works = s.Works
-	measured := reports.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000}
+	measured := results.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000}
 	s.ApplyCalibration(measured, 1)
 	return s
 }

@@ -1,4 +1,4 @@
-package reports
+package results
 
 import (
 	"cmp"
@@ -61,7 +61,7 @@ func (s Stages) Merge(other Stages) Stages {
 // Unobserved returns the rows that have had at least a number of tests, of which none has observed the stage.
 func (s Stages) Unobserved(tests int) map[string]bool {
 	unobserved := make(map[string]bool)
-	for _, row := range s.rows() {
+	for _, row := range s.Rows() {
 		var sum Interruption
 		for _, c := range row {
 			sum.Add(c)
@@ -71,21 +71,22 @@ func (s Stages) Unobserved(tests int) map[string]bool {
 	return unobserved
 }
 
-// cellResult is the best result of the tests of a cell.
-type cellResult struct{ Class, Sign, Words string }
+// CellResult is the best result of the tests of a cell.
+type CellResult struct{ Class, Sign, Words string }
 
 var (
-	cellFailed        = cellResult{"violated", "✗", "failed"}
-	cellReached       = cellResult{"held", "✓", "reached"}
-	cellUnconfirmed   = cellResult{"not-reached", "~", "unconfirmed"}
-	cellMissed        = cellResult{"not-reached", "?", "missed"}
-	cellUntried       = cellResult{"not-applicable", "·", "not tried"}
-	cellNotApplicable = cellResult{"not-applicable", "–", "not applicable"}
+	cellFailed        = CellResult{"violated", "✗", "failed"}
+	cellReached       = CellResult{"held", "✓", "reached"}
+	cellUnconfirmed   = CellResult{"not-reached", "~", "unconfirmed"}
+	cellMissed        = CellResult{"not-reached", "?", "missed"}
+	cellUntried       = CellResult{"not-applicable", "·", "not tried"}
+	cellNotApplicable = CellResult{"not-applicable", "–", "not applicable"}
 
-	cellResults = []cellResult{cellFailed, cellReached, cellUnconfirmed, cellMissed, cellUntried, cellNotApplicable}
+	cellResults = []CellResult{cellFailed, cellReached, cellUnconfirmed, cellMissed, cellUntried, cellNotApplicable}
 )
 
-func (c Interruption) result() cellResult {
+// Result returns the best result of the tests of the cell.
+func (c Interruption) Result() CellResult {
 	switch {
 	case c.Failed > 0:
 		return cellFailed
@@ -105,7 +106,7 @@ func (c Interruption) result() cellResult {
 func (s Stages) String() string {
 	var counts []string
 	for _, result := range cellResults {
-		count := len(lists.Filter(s, func(c Interruption) bool { return c.result() == result }))
+		count := len(lists.Filter(s, func(c Interruption) bool { return c.Result() == result }))
 		if count > 0 || result == cellReached {
 			counts = append(counts, fmt.Sprint(count, " ", result.Words))
 		}
@@ -113,7 +114,8 @@ func (s Stages) String() string {
 	return fmt.Sprintf("%d ways to interrupt a procedure: %s", len(s), strings.Join(counts, ", "))
 }
 
-func (s Stages) rows() (rows []Stages) {
+// Rows returns the cells of each stage.
+func (s Stages) Rows() (rows []Stages) {
 	for _, c := range s {
 		if last := len(rows) - 1; last >= 0 && rows[last][0].Row() == c.Row() {
 			rows[last] = append(rows[last], c)
@@ -124,8 +126,8 @@ func (s Stages) rows() (rows []Stages) {
 	return rows
 }
 
-// remark returns the evidence of a row's stage, or else why no test has reached it.
-func (s Stages) remark() string {
+// Remark returns the evidence of a row's stage, or else why no test has reached it.
+func (s Stages) Remark() string {
 	var tried, all Interruption
 	for _, c := range s {
 		all.Add(c)

@@ -1,10 +1,9 @@
-package reports
+package results
 
 import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -210,53 +209,13 @@ func (f *NightFailure) Join(other *NightFailure) {
 	f.Symptoms = slices.Concat(first.Symptoms, lists.Filter(second.Symptoms, isFurther))
 }
 
-// isBugOf reports whether a failure belongs to the bug of one that is at least as old.
-func (f *NightFailure) isBugOf(first *NightFailure, isOfSameTest bool) bool {
-	switch {
-	case f.IsOpen() != first.IsOpen() && (isOfSameTest || f.IsFresh()):
-		// A fix has not failed merely because a new bug looks like the old one.
-		return false
-	case f.Culprit != "" && (first.Culprit != "" || first.Since.Before(f.Since)):
-		return f.Culprit == first.Culprit
-	case isOfSameTest:
-		// The night has had a reason to list both.
-		return false
-	case first.Since.Before(f.Since) && f.WasSeen() && !first.WasSeen():
-		// The older one may have been fixed.
-		return false
-	}
-	return f.Resembles(first)
-}
-
-// changedTitle returns the title of the run in which this night has seen an old failure again, unless it has the
+// ChangedTitle returns the title of the run in which this night has seen an old failure again, unless it has the
 // symptom of the failure's title. One bug can fail in several ways, and the summary links to that run.
-func (f *NightFailure) changedTitle() string {
+func (f *NightFailure) ChangedTitle() string {
 	if f.State != FailureRemains || f.Run == nil || f.Shown().looksLike(f.Symptoms[0]) {
 		return ""
 	}
 	return f.Run.Title
-}
-
-// history says since when the failure is known, and what its state rests on.
-func (f *NightFailure) history() string {
-	parts := []string{"first seen on " + dateAndCommit(f.Since, f.SinceCommit)}
-	if f.Passed > 0 {
-		passed := "its test and its variants passed " + plural(f.Passed, "time")
-		if f.PassedNights > 1 {
-			passed += fmt.Sprintf(" in %d nights", f.PassedNights)
-		}
-		parts = append(parts, passed)
-	}
-	switch {
-	case f.Tried > 0 && f.Passed > 0:
-		parts = append(parts, fmt.Sprintf("before, %d of %s failed", f.Failed, plural(f.Tried, "variant")))
-	case f.Tried > 0:
-		parts = append(parts, fmt.Sprintf("%d of %s failed", f.Failed, plural(f.Tried, "variant")))
-	}
-	if f.Why != "" {
-		parts = append(parts, f.Why)
-	}
-	return strings.Join(parts, "; ")
 }
 
 // HasOpenFailure reports whether the test has a failure that is neither gone nor dropped.
@@ -267,192 +226,4 @@ func (t *NightTest) HasOpenFailure() bool {
 // HasUndecidedFailure reports whether this night has seen one of the test's suspects, so that it cannot be valid.
 func (t *NightTest) HasUndecidedFailure() bool {
 	return slices.ContainsFunc(t.Suspects, func(f *NightFailure) bool { return f.Run != nil })
-}
-
-// bugs returns a group for each bug with a failure in one of the tests. A bug is open if any of its failures is.
-func (n *Night) bugs() []group {
-	var all []group
-	for _, t := range n.which(func(t *NightTest) bool { return !t.Quarantined() }) {
-		for _, f := range t.Failures {
-			shown := *t
-			shown.Run = f.Run
-			all = append(all, group{First: &shown, Failure: f})
-		}
-	}
-	slices.SortStableFunc(all, func(x, y group) int {
-		a, b := x.Failure, y.Failure
-		return cmp.Or(
-			lists.TrueFirst(a.IsOpen(), b.IsOpen()),
-			lists.TrueFirst(a.State != FailureUndecided, b.State != FailureUndecided),
-			a.Since.Compare(b.Since),
-			lists.TrueFirst(a.Culprit != "", b.Culprit != ""),
-		)
-	})
-	var groups []group
-	for _, next := range all {
-		i := slices.IndexFunc(groups, func(g group) bool {
-			older, younger := g.Failure, next.Failure
-			if younger.Since.Before(older.Since) {
-				older, younger = younger, older
-			}
-			return g.First.System == next.First.System && younger.isBugOf(older, g.First.Title() == next.First.Title())
-		})
-		if i < 0 {
-			groups = append(groups, next)
-			continue
-		}
-		groups[i].add(next)
-	}
-	return groups
-}
-
-// add adds a further failure of the group's bug. The bug is as old as the oldest of its failures.
-func (g *group) add(next group) {
-	if next.Failure.Since.Before(g.Failure.Since) {
-		merged := *g.Failure
-		merged.Since = next.Failure.Since
-		merged.SinceCommit = next.Failure.SinceCommit
-		if merged.IsFresh() {
-			merged.State = FailureRemains
-		}
-		g.Failure = &merged
-	}
-	if next.Failure.WasSeen() {
-		joined := *g.Failure
-		joined.Join(next.Failure)
-		g.Failure = &joined
-		g.First.Run = joined.Run
-	}
-	if next.First.Title() != g.First.Title() && next.Failure.IsOpen() {
-		g.More = append(g.More, next.First)
-	}
-}
-
-// closed returns the bugs that are gone or dropped.
-func (n *Night) closed() []group {
-	return lists.Filter(n.bugs(), func(g group) bool { return !g.Failure.IsOpen() })
-}
-
-// suspects returns a group for each violation that is still undecided.
-func (n *Night) suspects() (groups []group) {
-	for _, t := range n.which(func(t *NightTest) bool { return !t.Quarantined() }) {
-		for _, f := range t.Suspects {
-			shown := *t
-			shown.Run = f.Run
-			groups = append(groups, group{First: &shown, Failure: f})
-		}
-	}
-	return groups
-}
-
-// listed returns all that a summary lists, in its order.
-func (n *Night) listed() []group { return slices.Concat(n.failures(), n.suspects(), n.closed()) }
-
-// isNew reports whether the group has not failed in an earlier night.
-func (g group) isNew() bool {
-	if g.Failure == nil {
-		return g.First.New()
-	}
-	return g.Failure.IsFresh()
-}
-
-func (g group) isOpen() bool { return g.Failure == nil || g.Failure.IsOpen() }
-
-// Tone returns the verdict in whose colour the label is shown.
-func (g group) Tone() string {
-	switch FailureState(g.Label()) {
-	case FailureGone:
-		return string(Valid)
-	case FailureUndecided, FailureDropped, FailureSuspected:
-		return string(Unknown)
-	default:
-		return string(Invalid)
-	}
-}
-
-// Label returns the state of the group in a few words.
-func (g group) Label() string {
-	switch {
-	case g.Failure != nil:
-		return string(g.Failure.State)
-	case g.First.New():
-		return string(FailureNew)
-	}
-	return string(FailureRemains)
-}
-
-// What describes the violation in a sentence.
-func (g group) What() string {
-	if g.Failure == nil {
-		return g.First.what()
-	}
-	return g.Failure.Title
-}
-
-// fields returns what every report says below [group.What]. runs is the store.
-func (g group) fields(runs string) []Field {
-	fields := g.causeAndCommit()
-	if g.Failure != nil {
-		if title := g.Failure.changedTitle(); title != "" {
-			fields = append(fields, Field{"tonight", title})
-		}
-		if len(g.Failure.Also) > 0 && g.isOpen() {
-			fields = append(fields, Field{"also", strings.Join(g.Failure.Also, "; ")})
-		}
-		fields = append(fields, Field{"history", g.Failure.history()})
-	}
-	if g.Failure == nil || g.Failure.IsFresh() && g.First.Search == "" {
-		fields = append(fields, Field{"test", g.First.detail()})
-	}
-	if len(g.More) > 0 {
-		fields = append(fields, Field{"similar", "also in " + titles(g.More, 5)})
-	}
-	if again := g.First.command(runs); again != "" && g.isOpen() {
-		fields = append(fields, Field{"rerun", again})
-	}
-	return fields
-}
-
-// causeAndCommit returns what is known of those two. An old failure has had its cause in an earlier summary.
-func (g group) causeAndCommit() []Field {
-	f := g.Failure
-	if f == nil {
-		return lists.Filter([]Field{{"reason", g.First.reason()}}, hasValue)
-	}
-	var fields []Field
-	if f.IsFresh() {
-		cause := cmp.Or(f.LikelyCause, g.First.reason())
-		fields = []Field{{"cause", short(oneLine(cause), 400)}, {"hint", f.LookAt}, {"release", f.Release}}
-	}
-	if f.IsOpen() {
-		fields = append(fields, Field{"commit", f.OriginAt(g.First.Commit)})
-	}
-	return lists.Filter(fields, hasValue)
-}
-
-func hasValue(f Field) bool { return f.Value != "" }
-
-// countStates counts groups by their labels, as in "1 new, 2 still there". It counts only the given states.
-func countStates(groups []group, states ...FailureState) string {
-	var parts []string
-	for _, state := range states {
-		if count := len(lists.Filter(groups, func(g group) bool { return g.Label() == string(state) })); count > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", count, state))
-		}
-	}
-	return strings.Join(parts, ", ")
-}
-
-// tested returns the tests whose searches have run.
-func (n *Night) tested() []*NightTest {
-	return n.which(func(t *NightTest) bool { return t.Search != "" || len(t.Searches) > 0 })
-}
-
-// origin says when the night ran, and at which commit if all its tests have the same one.
-func (n *Night) origin() string {
-	commits := lists.Union(lists.Map(n.Tests, func(t NightTest) string { return t.Commit }), nil)
-	if len(commits) != 1 || commits[0] == "" {
-		return dateAndCommit(n.Started, n.Job.Commit)
-	}
-	return dateAndCommit(n.Started, commits[0])
 }

@@ -1,4 +1,4 @@
-package reports
+package results
 
 import (
 	"cmp"
@@ -9,7 +9,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/reports/trends"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/results/trends"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -87,6 +88,21 @@ const (
 	Calm     Outcome = "no faults" // valid, but no requested fault took effect
 )
 
+// Mark returns the symbol of an outcome, so that it is not shown by colour alone.
+func (o Outcome) Mark() string {
+	switch o {
+	case Valid, Foreseen:
+		return "✓"
+	case Invalid, Missed:
+		return "✗"
+	case Failed:
+		return "!"
+	case NotRun:
+		return "–"
+	}
+	return "?"
+}
+
 // Again is the suffix of the names of runs that repeat a failure with its seed and schedule. So a test's own name has
 // one run for each nightly run.
 const Again = "-again"
@@ -160,9 +176,10 @@ func (t *NightTest) Title() string {
 }
 
 // Red reports whether the test has failed or has an open failure, and is not quarantined.
-func (t *NightTest) Red() bool { return t.bad() && !t.Quarantined() }
+func (t *NightTest) Red() bool { return t.HasFailed() && !t.Quarantined() }
 
-func (t *NightTest) bad() bool {
+// HasFailed reports whether the test has failed or has an open failure, even if it is quarantined.
+func (t *NightTest) HasFailed() bool {
 	return t.Outcome == Invalid || t.Outcome == Missed || t.HasOpenFailure()
 }
 
@@ -195,21 +212,6 @@ func (t *NightTest) repeats() (of, again int) {
 	return of, again
 }
 
-// since describes the earlier outcomes: "valid in the last 6 nightly runs".
-func (t *NightTest) since() string {
-	if len(t.Before) == 0 {
-		return "first run"
-	}
-	last, n := t.Before[len(t.Before)-1], 0
-	for i := len(t.Before) - 1; i >= 0 && t.Before[i] == last; i-- {
-		n++
-	}
-	if n == 1 {
-		return fmt.Sprintf("%s in the last nightly run", last)
-	}
-	return fmt.Sprintf("%s in the last %d nightly runs", last, n)
-}
-
 // Headline summarizes the nightly run in one sentence.
 func (n *Night) Headline() string {
 	var red, fresh, withKnown int
@@ -232,26 +234,26 @@ func (n *Night) Headline() string {
 	}
 	ran := n.Ran() - count[Failed] - count[Calm]
 	var parts []string
-	failures := n.failures()
-	onlySearches := len(n.Tests) > 0 && len(n.which((*NightTest).isSearch)) == len(n.Tests)
+	failures := n.OpenBugs()
+	onlySearches := len(n.Tests) > 0 && len(n.Which((*NightTest).IsSearch)) == len(n.Tests)
 	switch {
 	case len(failures) > 0 && (onlySearches || red == 0):
 		states := countStates(failures, FailureNew, FailureFirstSeen, FailureRemains, FailureUndecided)
-		parts = append(parts, plural(len(failures), "failure")+": "+states)
-	case ran == 0 && n.Ran() == 0 && len(n.tested())+len(n.activities()) > 0:
+		parts = append(parts, words.Plural(len(failures), "failure")+": "+states)
+	case ran == 0 && n.Ran() == 0 && len(n.Searched())+len(n.Activities()) > 0:
 		parts = append(parts, "No failure so far")
 	case ran == 0:
 		parts = append(parts, "No test ran")
 	case red > 0:
-		parts = append(parts, fmt.Sprintf("%d of %s failed, %d new", red, plural(ran, "test"), fresh))
+		parts = append(parts, fmt.Sprintf("%d of %s failed, %d new", red, words.Plural(ran, "test"), fresh))
 	case ran == count[Unknown]:
 		parts = append(parts, "No test passed")
 	case onlySearches:
 		parts = append(parts, "No failure")
 	default:
-		parts = append(parts, plural(ran-count[Unknown], "test")+" passed")
+		parts = append(parts, words.Plural(ran-count[Unknown], "test")+" passed")
 	}
-	if closed := countStates(n.closed(), FailureGone, FailureDropped); closed != "" {
+	if closed := countStates(n.ClosedBugs(), FailureGone, FailureDropped); closed != "" {
 		parts = append(parts, closed)
 	}
 	parts = append(parts, n.doubts()...)
@@ -274,27 +276,27 @@ func (n *Night) Headline() string {
 		parts = append(parts, fmt.Sprintf("%d without faults", c))
 	}
 	if c := count[Failed]; c > 0 {
-		parts = append(parts, plural(c, "harness failure"))
+		parts = append(parts, words.Plural(c, "harness failure"))
 	}
 	return strings.Join(parts, "; ") + "."
 }
 
 // doubts returns the parts of the headline that say what the night may have missed.
 func (n *Night) doubts() (parts []string) {
-	if suspects := n.suspects(); len(suspects) > 0 {
-		parts = append(parts, plural(len(suspects), "undecided failure"))
+	if suspects := n.SuspectedBugs(); len(suspects) > 0 {
+		parts = append(parts, words.Plural(len(suspects), "undecided failure"))
 	}
 	if len(n.Orphans) > 0 {
-		parts = append(parts, plural(len(n.Orphans), "failed test")+" no longer run")
+		parts = append(parts, words.Plural(len(n.Orphans), "failed test")+" no longer run")
 	}
-	if lost := n.lostChecks(); len(lost) > 0 {
-		parts = append(parts, plural(len(lost), "lost check"))
+	if lost := n.LostChecks(); len(lost) > 0 {
+		parts = append(parts, words.Plural(len(lost), "lost check"))
 	}
 	return parts
 }
 
-// isSearch reports whether the test is a search. One that has not run or has failed is known only by its faults.
-func (t *NightTest) isSearch() bool { return t.Search != "" || t.Faults == "explore" }
+// IsSearch reports whether the test is a search. One that has not run or has failed is known only by its faults.
+func (t *NightTest) IsSearch() bool { return t.Search != "" || t.Faults == "explore" }
 
 // hasNewFailure reports whether a test that has failed did not fail in that way before.
 func (t *NightTest) hasNewFailure() bool {
@@ -322,54 +324,8 @@ func (n *Night) Verdict() string {
 	}[n.Status]
 }
 
-// group is the failures of one bug.
-type group struct {
-	First *NightTest // the most important
-	More  []*NightTest
-	// Failure has the history of the bug. It is nil if no test of the group passes a failure on to the next night.
-	Failure *NightFailure
-}
-
-// failures groups the open failures and the other failed tests. New ones are first, then those that repetitions
-// reproduced most often.
-func (n *Night) failures() []group {
-	groups := lists.Filter(n.bugs(), func(g group) bool { return g.Failure.IsOpen() })
-	tests := n.which(func(t *NightTest) bool { return t.Red() && !t.HasOpenFailure() })
-	slices.SortStableFunc(tests, func(a, b *NightTest) int {
-		return cmp.Or(lists.TrueFirst(a.New(), b.New()), lists.TrueFirst(a.Quarantine != nil, b.Quarantine != nil),
-			cmp.Compare(b.share(), a.share()), cmp.Compare(a.Title(), b.Title()))
-	})
-	for _, t := range tests {
-		if i := slices.IndexFunc(groups, func(g group) bool { return g.First.kind() == t.kind() }); i >= 0 {
-			groups[i].More = append(groups[i].More, t)
-		} else {
-			groups = append(groups, group{First: t})
-		}
-	}
-	slices.SortStableFunc(groups, func(a, b group) int { return lists.TrueFirst(a.isNew(), b.isNew()) })
-	return groups
-}
-
-// kind is the same for the tests of one system in which the same checkers have found the same kind of violation.
-func (t *NightTest) kind() string {
-	kind := string(t.Outcome) + t.System
-	if t.Run != nil {
-		kind += t.Run.Kind + strings.Join(t.Run.By, " ")
-	}
-	return kind
-}
-
-// share returns the share of repetitions that reproduced the failure; 0.5 without repetitions.
-func (t *NightTest) share() float64 {
-	of, again := t.repeats()
-	if of == 0 {
-		return 0.5
-	}
-	return float64(again) / float64(of)
-}
-
-// which returns the matching tests, by name.
-func (n *Night) which(is func(*NightTest) bool) []*NightTest {
+// Which returns the matching tests, by name.
+func (n *Night) Which(is func(*NightTest) bool) []*NightTest {
 	var tests []*NightTest
 	for i := range n.Tests {
 		if is(&n.Tests[i]) {
@@ -382,99 +338,76 @@ func (n *Night) which(is func(*NightTest) bool) []*NightTest {
 	return tests
 }
 
-// notice is a warning, with the issue that it concerns.
-type notice struct{ Text, Link string }
-
-// String returns both on one line.
-func (n notice) String() string { return strings.TrimSpace(n.Text + " " + n.Link) }
-
-// uncompared returns a notice for each reason why the night cannot tell whether failures are new or gone.
-func (n *Night) uncompared() []notice {
-	tests := n.which(func(t *NightTest) bool { return t.Uncompared != "" })
-	list := lists.Map(n.Orphans, func(orphan string) notice { return notice{Text: orphan} })
-	for _, reason := range lists.Union(lists.Map(tests, func(t *NightTest) string { return t.Uncompared }), nil) {
-		affected := lists.Filter(tests, func(t *NightTest) bool { return t.Uncompared == reason })
-		isCompared := func(t NightTest) bool { return t.Uncompared != reason && t.Expect == "" }
-		subject := ""
-		if slices.ContainsFunc(n.Tests, isCompared) {
-			subject = " " + titles(affected, 3)
-		}
-		list = append(list, notice{Text: fmt.Sprintf("This night cannot compare%s, because %s.", subject, reason)})
-	}
-	return list
+// Activities says what the tests of an unfinished night were last doing.
+func (n *Night) Activities() []string {
+	active := n.Which(func(t *NightTest) bool { return t.Activity != "" && n.Ended.IsZero() })
+	return lists.Map(active, func(t *NightTest) string { return t.Title() + ": " + t.Activity })
 }
 
-func (n *Night) notices() []notice {
-	list := n.uncompared()
-	lacksVerdict := func(t *NightTest) bool { return t.isSearch() && (t.Outcome == Unknown || t.Outcome == Failed) }
-	for _, t := range n.which(lacksVerdict) {
-		list = append(list, notice{Text: fmt.Sprintf("%s has no verdict: %s", t.Title(), short(oneLine(t.Why), 300))})
+// NightAssertion is an assertion for Antithesis that some run of its system must reach.
+type NightAssertion struct {
+	System  string `json:"system" mask:"-"` // with its release, if the plans name one
+	Type    string `json:"type"`            // "Always", "Sometimes", "Reachable"
+	Message string `json:"message"`
+	Place   string `json:"place,omitempty"` // in the source
+	Reached bool   `json:"reached,omitempty"`
+}
+
+// Word returns the outcome for lists.
+func (t *NightTest) Word() string {
+	switch {
+	case t.Outcome == NotRun && t.Activity != "":
+		return "not finished"
+	case t.Outcome == NotRun:
+		return "not run"
+	case t.Quarantined():
+		return string(t.Outcome) + ", quarantined"
 	}
-	for _, t := range n.which(func(t *NightTest) bool { return !lacksVerdict(t) }) {
-		for _, s := range lists.Filter(t.Searches, func(s SearchSummary) bool { return s.Verdict == harnessFailed }) {
-			why := short(oneLine(s.Headline), 300)
-			list = append(list, notice{Text: fmt.Sprintf("A search of %s has no verdict: %s", t.Title(), why)})
+	return string(t.Outcome)
+}
+
+// What describes the outcome of a test in a sentence.
+func (t *NightTest) What() string {
+	switch {
+	case t.Outcome == NotRun:
+		return t.Why
+	case t.Outcome == Missed && t.Run != nil:
+		return "Known bug not detected: " + t.Run.Headline
+	case t.Outcome == Calm:
+		return "No requested fault took effect: unsupported on this cluster, or the run was too short"
+	case t.Run != nil:
+		return t.Run.Finding()
+	case len(t.Failed) > 0:
+		return t.Failed[len(t.Failed)-1].Finding()
+	default:
+		return t.Why
+	}
+}
+
+// Searched returns the tests whose searches have run.
+func (n *Night) Searched() []*NightTest {
+	return n.Which(func(t *NightTest) bool { return t.Search != "" || len(t.Searches) > 0 })
+}
+
+// LostChecks returns the checks that any search of the night has lost.
+func (n *Night) LostChecks() (lost []string) {
+	for _, t := range n.Tests {
+		for _, s := range t.Searches {
+			lost = lists.Union(lost, s.LostChecks)
 		}
 	}
-	for _, t := range n.which(func(t *NightTest) bool { return t.Quarantine != nil }) {
-		switch until := t.Quarantine.Until; {
-		case t.Quarantine.Expired && t.bad():
-			list = append(list, notice{
-				fmt.Sprintf("The quarantine of %s expired on %s, and the test still fails.", t.Title(), until), t.Quarantine.Issue,
-			})
-		case t.Quarantine.Expired && t.Outcome != NotRun:
-			list = append(list, notice{
-				fmt.Sprintf("The quarantine of %s expired on %s: remove it from the matrix.", t.Title(), until), t.Quarantine.Issue,
-			})
-		case t.Outcome == Valid:
-			list = append(list, notice{
-				fmt.Sprintf("%s is quarantined and passed; before: %s.", t.Title(), t.since()), t.Quarantine.Issue,
-			})
-		}
-	}
-	for _, w := range n.Worse {
-		list = append(list, notice{Text: w.String()})
-	}
-	for _, t := range n.which(func(t *NightTest) bool { return t.Outcome == Unknown && t.New() && len(t.Before) > 0 }) {
-		list = append(list, notice{Text: fmt.Sprintf("%s is undecided; before: %s.", t.Title(), t.since())})
-	}
-	if failed := n.which(func(t *NightTest) bool { return t.Outcome == Failed && len(t.Failed) > 0 }); len(failed) > 0 {
-		list = append(list, notice{
-			Text: fmt.Sprintf("The harness failed twice in %s, for example %s: %s", plural(len(failed), "test"),
-				failed[0].Title(), short(oneLine(failed[0].what()), 300)),
-		})
-	}
-	list = append(list, n.unreached()...)
-	for _, note := range n.Notes {
-		list = append(list, notice{Text: note})
-	}
-	return list
+	return lost
+}
+
+// SearchDirs returns the directories of the test's searches below the store.
+func (t *NightTest) SearchDirs() []string {
+	dirs := append(lists.Map(t.Searches, func(s SearchSummary) string { return s.Dir }), t.Search, t.OtherSearch)
+	return lists.Filter(lists.Union(dirs, nil), func(dir string) bool { return dir != "" })
 }
 
 // String describes the regression.
 func (w Worse) String() string {
 	return fmt.Sprintf("%s, %s: %s changed by a factor of %.1f relative to the %d nightly runs before (%s, confidence "+
 		"%.1f %%).",
-		w.System, w.Series, w.What, w.Ratio, w.Nights, plural(w.Runs, "run"), 100*w.Confidence)
-}
-
-// activities says what the tests of an unfinished night were last doing.
-func (n *Night) activities() []string {
-	active := n.which(func(t *NightTest) bool { return t.Activity != "" && n.Ended.IsZero() })
-	return lists.Map(active, func(t *NightTest) string { return t.Title() + ": " + t.Activity })
-}
-
-// left describes the tests that did not run.
-func (n *Night) left() string {
-	left := len(n.Tests) - n.Ran()
-	switch {
-	case left == 0:
-		return ""
-	case n.Ended.IsZero():
-		return plural(left, "test") + " not finished: in progress, or the checker was killed; " +
-			"the same command with --resume continues"
-	default:
-		return plural(left, "test") + " not run: the budget was used up, or the nightly run was interrupted, " +
-			"unless a note gives another reason"
-	}
+		w.System, w.Series, w.What, w.Ratio, w.Nights, words.Plural(w.Runs, "run"), 100*w.Confidence)
 }

@@ -1,13 +1,11 @@
-package reports
+package results
 
 import (
-	"cmp"
 	"fmt"
-	"io"
-	"strings"
+	"path/filepath"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -112,9 +110,9 @@ type Calibration struct {
 func (c Calibration) String() string {
 	text := "election not measured"
 	if c.Election > 0 {
-		text = "election " + duration(c.Election)
+		text = "election " + words.Duration(c.Election)
 	}
-	text += fmt.Sprintf(", latency %s, %.0f operations/s", duration(c.Latency), c.Throughput)
+	text += fmt.Sprintf(", latency %s, %.0f operations/s", words.Duration(c.Latency), c.Throughput)
 	if !c.Durable {
 		text += ", no durable data"
 	}
@@ -242,241 +240,17 @@ func (e *Exploration) StillGrows() bool {
 	return 10*e.Coverage.StatesBy(e.Spent*3/4) < 9*e.Coverage.States
 }
 
-// byCount lists names with their counts, the largest first.
-func byCount(counts map[string]int) string {
-	names := namesByCount(counts)
-	for i, name := range names {
-		names[i] = fmt.Sprintf("%s %d", name, counts[name])
-	}
-	return cmp.Or(strings.Join(names, ", "), "none")
-}
-
-// covered returns what the tests have reached, why some have no result, and how to search deeper.
-func (e *Exploration) covered() []Field {
-	c := e.Coverage
-	fields := []Field{{"tests", e.effort()}}
-	if len(e.Rules) > 0 && !e.OnlyRules {
-		fields = append(fields, Field{"rules", e.Rules.String()})
-	}
-	if len(e.Stages) > 0 {
-		fields = append(fields, Field{"stages", e.Stages.String()})
-	}
-	if e.Calibration != nil && !e.OnlyRules {
-		var growth []string
-		for quarter := range time.Duration(4) {
-			growth = append(growth, grouped(c.StatesBy((e.Spent*(quarter+1))/4+time.Millisecond)))
-		}
-		fields = append(fields, []Field{
-			{"system", e.Calibration.String()},
-			{"clients", fmt.Sprintf("%s succeeded, on %s nodes; tests by workload: %s", plural(c.Operations, "operation"),
-				strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Nodes), "[]"), " ", ", "), byCount(c.Workloads))},
-			{"faults", fmt.Sprintf("%s; %d began at a log line or a role change", byCount(c.Faults), c.Triggered)},
-			{"events", c.events()},
-			{"states", "distinct states of the cluster after each quarter of the time: " + strings.Join(growth, ", ")},
-		}...)
-	}
-	if c.Preloaded > 0 {
-		fields = append(fields, Field{"preload", plural(c.Preloaded, "test") + " began with a large state"})
-	}
-	fields = append(fields, c.codeFields()...)
-	fields = append(fields, e.knownFields()...)
-	for _, f := range e.Suspects {
-		fields = append(fields, Field{"suspect", fmt.Sprintf("%s: %s\n%s", f.Title, f.Doubt, f.Report)})
-	}
-	for _, u := range e.Undecided {
-		fields = append(fields, Field{"unknown", fmt.Sprintf("%s (%s): %s\n%s", plural(u.Tests, "test"), u.Reason,
-			short(oneLine(u.Example), 300), u.Report)})
-	}
-	for _, note := range e.remarks() {
-		fields = append(fields, Field{"note", note})
-	}
-	for _, advice := range e.Advice {
-		fields = append(fields, Field{"add", advice})
-	}
-	return append(fields, Field{"seed", strings.TrimSpace(fmt.Sprint(e.Seed, " ", e.Shard))})
-}
-
-// events returns what the statuses and logs have shown. If they name no leader, the number of elections is unknown.
-func (c Coverage) events() string {
-	logs := fmt.Sprintf("%s about snapshots, %s of log lines", plural(c.Snapshots, "log line"),
-		plural(c.Templates, "kind"))
-	if c.Elections == 0 {
-		return "observed " + logs + "; no status or log line has named a leader"
-	}
-	return "observed " + plural(c.Elections, "election") + ", " + logs
-}
-
-// testCounts returns how many tests ran in what time, and how many of them were decided.
-func (e *Exploration) testCounts() string {
-	return fmt.Sprintf("%d in %s, %d decided", e.Tests, duration(e.Spent), e.Decided)
-}
-
-// effort returns how many tests ran, and where their time went.
-func (e *Exploration) effort() string {
-	tests := e.testCounts()
-	switch {
-	case e.Virtual == 0 && e.Outside == 0: // No test has recorded its times.
-		return tests
-	case e.Virtual == 0:
-		return tests + fmt.Sprintf("; %.0f %% of their time was for starting, stopping and judging", 100*e.Outside)
-	case e.Parallel == 0 || e.Virtual < e.Spent*time.Duration(e.Parallel): // the factor would be rounded to 0 or 1
-		return tests + "; " + duration(e.Virtual) + " of virtual time"
-	}
-	return tests + fmt.Sprintf("; %s of virtual time, %.0f times real time for each of %s", duration(e.Virtual),
-		e.Virtual.Seconds()/e.Spent.Seconds()/float64(e.Parallel), plural(e.Parallel, "simulator"))
-}
-
-// remarks returns the notes, and a warning if the machine was too slow.
-func (e *Exploration) remarks() []string {
-	if 2*e.Overloaded <= e.Tests {
-		return e.Notes
-	}
-	warning := fmt.Sprintf("the machine was overloaded during %s, which hides a system that stops serving; a lower "+
-		"--parallel or --rate may help", plural(e.Overloaded, "test"))
-	return append([]string{warning}, e.Notes...)
-}
-
 // Found says when, by which checker and how often the failure was found.
 func (f Failure) Found() string {
-	found := fmt.Sprintf("by %s, in %s", f.Checker, plural(f.Tests, "test"))
+	found := fmt.Sprintf("by %s, in %s", f.Checker, words.Plural(f.Tests, "test"))
 	if f.Rule != "" {
 		found += ", with the script " + f.Rule
 	}
 	if f.After == 0 { // seeds of reference nodes have no times
 		return found
 	}
-	return "after " + duration(f.After) + ", " + found
+	return "after " + words.Duration(f.After) + ", " + found
 }
 
-// details returns how a failure was found and shrunk.
-func (f *Failure) details() []Field {
-	var fields []Field
-	if f.Changed != "" {
-		fields = append(fields, Field{"changed", f.Changed})
-	}
-	fields = append(fields, Field{"found", f.Found()})
-	if f.Shrunk != "" && f.Shrunk != f.Before && f.Rule == "" {
-		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
-	}
-	if f.Repeated != "" {
-		fields = append(fields, Field{"again", f.Repeated})
-	}
-	if f.Release != "" {
-		fields = append(fields, Field{"release", f.Release})
-	}
-	if f.Real != "" {
-		fields = append(fields, Field{"real", f.Real})
-	}
-	if f.Debug != "" {
-		fields = append(fields, Field{"debug", f.Debug})
-	} else if f.Real != "" || f.Run != nil && f.Run.Virtual {
-		fields = append(fields, Field{"debug", f.Command + " --debug"})
-	}
-	return fields
-}
-
-// WriteText writes the result for a terminal, what matters most last. A search that has passed gets only one screen,
-// because its page has the rest.
-func (e *Exploration) WriteText(w io.Writer, colour bool) error {
-	e = mask.Record(e)
-	if e.Verdict != string(Valid) || e.OnlyRules {
-		return e.writeFullText(w, colour)
-	}
-	_, err := io.WriteString(w, e.screen(colour))
-	return err
-}
-
-func (e *Exploration) writeFullText(w io.Writer, colour bool) error {
-	t := &terminal{colour: colour}
-	items := func(fields []Field) {
-		for _, field := range fields {
-			t.item(field.Key, field.Value)
-		}
-	}
-	if e.OnlyRules {
-		t.checklist(e.Rules)
-	}
-	t.line("")
-	items(e.covered())
-	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
-	t.lostChecks(e)
-	t.changed(e.Coverage.Changed)
-	if len(e.Warnings) > 0 {
-		t.line("")
-		t.warnings(e.Warnings)
-	}
-	for i, f := range e.Failures {
-		t.failure(i+1, f)
-	}
-	if !strings.HasSuffix(t.String(), "\n\n") { // as after a hint
-		t.line("")
-	}
-	// A search that has found a failure has not tried to reach the other rules.
-	missesRules := e.Rules.Count(RuleNotReached) > 0 && (e.OnlyRules || len(e.Failures) == 0)
-	t.troubleshooting(isUndecided(e.Verdict) || missesRules)
-	t.item("page", e.Page())
-	_, err := io.WriteString(w, t.String())
-	return err
-}
-
-// WriteSummary writes the result in Markdown, with the summary of each failure's run.
-func (e *Exploration) WriteSummary(w io.Writer) error {
-	e = mask.Record(e)
-	var b strings.Builder
-	writeHeading(&b, e.Verdict, e.Name, e.Headline)
-	e.Summary().writeMarkdown(&b)
-	fmt.Fprintf(&b, "\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
-	e.Rules.writeMarkdown(&b)
-	for _, f := range e.Failures {
-		if err := WriteSummary(&b, f.Run); err != nil {
-			return err
-		}
-		b.WriteString("\n")
-		writeList(&b, f.details(), 1000)
-		b.WriteString("\n")
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// WriteAnnotations writes a workflow command of GitHub Actions for each failure, or for another result than valid.
-func (e *Exploration) WriteAnnotations(w io.Writer) error {
-	e = mask.Record(e)
-	var b annotations
-	for _, f := range e.Failures {
-		b.add("error", e.Name+": "+f.Title, f.Headline, "rerun: "+f.Command)
-	}
-	if len(e.Failures) == 0 && e.Status != 0 {
-		b.add("error", e.Name, e.Headline)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// WriteJUnit writes one test suite. It has a case for the search as a whole, and one for each kind of failure, whose
-// name is the same in every search.
-func (e *Exploration) WriteJUnit(w io.Writer) error {
-	e = mask.Record(e)
-	var text strings.Builder
-	if err := e.writeFullText(&text, false); err != nil {
-		return err
-	}
-	properties := []property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}}
-	suite := newSuite(e.Name, e.Started, append(properties, jobProperties(e.Job, rundir.SearchPage)...))
-	suite.Time = xmlSeconds(e.Spent)
-	suite.Out = xmlText(text.String())
-	var whole testcase
-	switch {
-	case len(e.Failures) > 0:
-		whole.Failure = newTrouble(e.Headline, e.Verdict, text.String())
-	case e.Status != 0:
-		whole.Error = newTrouble(e.Headline, e.Verdict, text.String())
-	}
-	suite.add("explore", e.Spent, whole)
-	for i, f := range e.Failures {
-		what := newTrouble(f.Title, e.Verdict, f.Headline, "rerun: "+f.Command, "report: "+whereIn(f.Run.Job, f.Report))
-		suite.add(e.caseName(i), f.After, testcase{Failure: what})
-	}
-	suite.addRules(e)
-	return writeSuites(w, []testsuite{suite})
-}
+// Page returns the path of the page of the search.
+func (e *Exploration) Page() string { return filepath.Join(e.Dir, rundir.SearchPage) }

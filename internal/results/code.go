@@ -1,4 +1,4 @@
-package reports
+package results
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -49,8 +50,8 @@ func (c Coverage) CodeSummary() string {
 		return ""
 	}
 	all := c.allCode()
-	return fmt.Sprintf("%d %% of %s in %s ran, and %s never did", all.Percent(), plural(all.Statements, "statement"),
-		plural(len(c.Code), "package"), plural(len(all.NeverRan), "function"))
+	return fmt.Sprintf("%d %% of %s in %s ran, and %s never did", all.Percent(), words.Plural(all.Statements, "statement"),
+		words.Plural(len(c.Code), "package"), words.Plural(len(all.NeverRan), "function"))
 }
 
 // protocolName matches the names of functions that probably belong to Raft, whose absence weakens a search most.

@@ -1,4 +1,4 @@
-package reports
+package results
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ func (c Checklist) Omissions(lacks ...faultspec.Lack) string {
 	var text strings.Builder
 	for _, lack := range lacks {
 		var topics []string
-		for _, topic := range c.byTopic() {
+		for _, topic := range c.ByTopic() {
 			omitted := len(lists.Filter(topic, func(r Rule) bool { return r.Result == RuleNotApplicable && r.Lack == lack }))
 			if omitted == len(topic) {
 				topics = append(topics, topic[0].Topic)

@@ -1,0 +1,95 @@
+package results
+
+import (
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/script/checklist"
+)
+
+// Checklist has the rules of Raft that an exploration has tested with scripts.
+type Checklist []Rule
+
+// Rule is a line of a [Checklist].
+type Rule struct {
+	Name      string        `json:"name" mask:"-"`
+	Topic     string        `json:"topic" mask:"-"`
+	Section   string        `json:"section" mask:"-"` // of the paper or the dissertation
+	Statement string        `json:"statement" mask:"-"`
+	Result    RuleResult    `json:"result" mask:"-"`
+	Why       string        `json:"why,omitempty"`             // unless it held and is confirmed
+	Story     []string      `json:"story,omitempty"`           // if it held: what the script did and observed
+	Took      time.Duration `json:"took,omitempty"`            // 0: its script did not run
+	Report    string        `json:"report,omitempty" mask:"-"` // if its run was kept
+	// Lack says who lacks something for a rule that cannot be tested: "system", "machine" or "cluster".
+	Lack faultspec.Lack `json:"lack,omitempty" mask:"-"`
+
+	Situation string      `json:"situation,omitempty" mask:"-"` // the condition under which the rule is tested
+	Observed  Observation `json:"observed,omitempty" mask:"-"`  // empty unless its script ran and applies
+	Evidence  []string    `json:"evidence,omitempty"`           // that confirms the situation
+	// BlockedBy is the rule whose simpler script shows the bug that made this one fail, or "calibration".
+	BlockedBy string `json:"blockedBy,omitempty" mask:"-"`
+	// NotTried is true if the rule was not reached because the search ended before its script did.
+	NotTried bool `json:"notTried,omitempty"`
+}
+
+// Observation is what a script has observed of the situation of its rule.
+type Observation string
+
+// The observations of a situation.
+const (
+	SituationConfirmed  Observation = "confirmed"
+	SituationUnobserved Observation = "unobserved" // the script has made its moves, but could not see all they did
+	SituationAbsent     Observation = "absent"
+)
+
+// IsUnconfirmed reports whether the rule has held in a test that could not observe its situation.
+func (r Rule) IsUnconfirmed() bool { return r.Result == RuleHeld && r.Observed == SituationUnobserved }
+
+// RuleResult is what the test of a rule has shown.
+type RuleResult string
+
+// The results of a rule.
+const (
+	RuleHeld          RuleResult = "held"           // its situation occurred, or may have, and the run is valid
+	RuleViolated      RuleResult = "violated"       // its situation has caused a failure
+	RuleNotReached    RuleResult = "not-reached"    // its situation did not occur, or another bug was in the way
+	RuleNotApplicable RuleResult = "not-applicable" // the system or the cluster lacks what its script needs
+)
+
+// Count returns the number of rules with a result.
+func (c Checklist) Count(result RuleResult) int {
+	return len(lists.Filter(c, func(r Rule) bool { return r.Result == result }))
+}
+
+// String counts the rules by their results.
+func (c Checklist) String() string {
+	var count checklist.Count
+	for _, r := range c {
+		if r.NotTried {
+			count.NotTried++
+			continue
+		}
+		line := checklist.Line{Result: checklist.Result(r.Result)}
+		if r.IsUnconfirmed() {
+			line.Why = string(r.Observed)
+		}
+		count.Add(line)
+	}
+	return count.String()
+}
+
+// ByTopic returns the rules of each topic, in the order in which the topics first occur.
+func (c Checklist) ByTopic() (topics []Checklist) {
+	for _, rule := range c {
+		i := slices.IndexFunc(topics, func(topic Checklist) bool { return topic[0].Topic == rule.Topic })
+		if i < 0 {
+			i = len(topics)
+			topics = append(topics, nil)
+		}
+		topics[i] = append(topics[i], rule)
+	}
+	return topics
+}
