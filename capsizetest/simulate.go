@@ -42,7 +42,7 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 	result, err := search.Run(t.Context(), options)
 	var text strings.Builder
 	if err == nil {
-		err = reports.WriteSearchText(&text, result, false)
+		err = reports.WriteText(&text, result, false)
 	}
 	switch {
 	case err != nil:

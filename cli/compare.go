@@ -113,7 +113,7 @@ func showComparison(cmd *cobra.Command, runs string, comparison *results.Compari
 	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the comparison", comparison)
 	}
-	if err := reports.WriteComparisonText(cmd.OutOrStdout(), comparison); err != nil {
+	if err := reports.WriteText(cmd.OutOrStdout(), comparison, coloured(cmd.OutOrStdout())); err != nil {
 		return err
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  report  %s\n  rerun   %s\n", path, comparison.Command)

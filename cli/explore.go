@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"io"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxShrink bounds the default of --shrink.
@@ -63,7 +61,7 @@ wrong usage.`,
 					return err
 				}
 			}
-			return explore(cmd, workers, options, func(message *reports.Run) { notifyRun(cmd, to, message) }, status)
+			return explore(cmd, workers, options, func(e *results.Exploration) { notifyResult(cmd, to, e) }, status)
 		},
 	}
 	f := cmd.Flags()
@@ -94,7 +92,7 @@ wrong usage.`,
 
 // explore runs a search, and shows its result.
 func explore(
-	cmd *cobra.Command, workers *workerOptions, options search.Options, notify func(*reports.Run),
+	cmd *cobra.Command, workers *workerOptions, options search.Options, notify func(*results.Exploration),
 	status *harness.Status,
 ) error {
 	setProgress(cmd, &options)
@@ -110,11 +108,7 @@ func explore(
 	}
 	result.Notes = append(result.Notes, nightly.Recognize(options.Plan.Runs, result)...)
 	*status = harness.Status(result.Status)
-	message := &reports.Run{Verdict: result.Verdict, Name: result.Name, Headline: result.Headline}
-	if len(result.Failures) > 0 {
-		message = reports.RunOf(result.Failures[0].Run)
-	}
-	notify(message)
+	notify(result)
 	return showExploration(cmd, result)
 }
 
@@ -126,21 +120,11 @@ func setProgress(cmd *cobra.Command, options *search.Options) {
 
 // showExploration prints the result of a search, and adds it to the CI job.
 func showExploration(cmd *cobra.Command, result *results.Exploration) error {
-	defer addSearchToJob(wantsJSON(cmd), result)
+	defer reportToGitHub(cmd, result)
 	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the result", result)
 	}
-	write := reports.WriteSearchText
-	if isQuiet(cmd) {
-		write = reports.WriteSearchBrief
-	}
-	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, result, colour) })
-}
-
-func addSearchToJob(asJSON bool, result *results.Exploration) {
-	addToJob(asJSON, func(w io.Writer) error {
-		return reports.WriteSearchAnnotations(w, result)
-	}, func(w io.Writer) error { return reports.WriteSearchSummary(w, result) })
+	return printReport(cmd, result)
 }
 
 // runExploration runs a search here or on workers. With --dry-run it returns nil.

@@ -23,9 +23,9 @@ func outputs() (out, errOut io.Writer) {
 	return os.Stdout, os.Stderr
 }
 
-// reportToGitHub adds annotations and a summary of a run to its job, if the program runs in GitHub
+// reportToGitHub adds annotations and a summary of a result to its job, if the program runs in GitHub
 // Actions.
-func reportToGitHub(cmd *cobra.Command, r *reports.Run) {
+func reportToGitHub[R reports.Tested](cmd *cobra.Command, r R) {
 	addToJob(wantsJSON(cmd), func(w io.Writer) error {
 		return reports.WriteAnnotations(w, r)
 	}, func(w io.Writer) error { return reports.WriteSummary(w, r) })

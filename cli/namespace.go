@@ -60,7 +60,7 @@ func inNamespace(cmd *cobra.Command, plan *harness.Plan, to *url.URL, status *ha
 		return false, nil // the run meets the error again, and records it
 	}
 	if err != nil {
-		notifyRun(cmd, to, &reports.Run{Verdict: harness.StatusFailed.String(), Name: plan.Name, Headline: err.Error()})
+		notifyResult(cmd, to, &reports.Run{Verdict: harness.StatusFailed.String(), Name: plan.Name, Headline: err.Error()})
 		return false, err
 	}
 	message, err := handOver()

@@ -100,7 +100,7 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 			if err != nil || night == nil {
 				return incompleteNight(cmd, night, err, status)
 			}
-			notifyNight(cmd, to, night)
+			notifyResult(cmd, to, night)
 			return reportNight(cmd, night, dir, status)
 		},
 	}
@@ -154,7 +154,7 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 			if err != nil {
 				return incompleteNight(cmd, night, err, status)
 			}
-			notifyNight(cmd, to, night)
+			notifyResult(cmd, to, night)
 			return reportNight(cmd, night, dir, status)
 		},
 	}
@@ -169,25 +169,19 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 func incompleteNight(cmd *cobra.Command, night *results.Night, err error, status *harness.Status) error {
 	if night != nil && harness.Status(night.Status) == harness.StatusInvalid {
 		*status = harness.StatusInvalid
-		_ = reports.WriteNightText(textOutput(cmd), night, "none", false) // the first error is the one to report
+		_ = reports.WriteText(textOutput(cmd), night, false) // the first error is the one to report
 	}
 	return err
 }
 
 func reportNight(cmd *cobra.Command, night *results.Night, dir string, status *harness.Status) error {
 	*status = harness.Status(night.Status)
-	defer addToJob(wantsJSON(cmd), func(w io.Writer) error {
-		return reports.WriteNightAnnotations(w, night)
-	}, func(w io.Writer) error { return reports.WriteNightSummary(w, night) })
+	night.Page = filepath.Join(dir, "index.html")
+	defer reportToGitHub(cmd, night)
 	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the nightly run", night)
 	}
-	write := reports.WriteNightText
-	if isQuiet(cmd) {
-		write = reports.WriteNightBrief
-	}
-	page := filepath.Join(dir, "index.html")
-	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, night, page, colour) })
+	return printReport(cmd, night)
 }
 
 // matrixOfSystem returns a matrix in which each workload of a system runs under the default faults.

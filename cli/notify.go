@@ -18,7 +18,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -95,10 +94,6 @@ func post(ctx context.Context, to *url.URL, write func(io.Writer) error) error {
 	return nil
 }
 
-func notifyNight(cmd *cobra.Command, to *url.URL, night *results.Night) {
-	notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteNightMessage(w, night) })
-}
-
-func notifyRun(cmd *cobra.Command, to *url.URL, run *reports.Run) {
-	notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteMessage(w, run) })
+func notifyResult[R reports.Tested](cmd *cobra.Command, to *url.URL, result R) {
+	notify(cmd.Context(), to, cmd.ErrOrStderr(), func(w io.Writer) error { return reports.WriteMessage(w, result) })
 }

@@ -31,7 +31,7 @@ func notified(t *testing.T, address string, night *results.Night) (errOut string
 	if err != nil {
 		t.Fatal(err)
 	}
-	notifyNight(cmd, to, night)
+	notifyResult(cmd, to, night)
 	return out.String()
 }
 
@@ -92,7 +92,7 @@ func TestTextOfASystemStaysTextInAChat(t *testing.T) {
 	}
 	cmd := &cobra.Command{}
 	cmd.SetContext(t.Context())
-	notifyRun(cmd, to, &reports.Run{
+	notifyResult(cmd, to, &reports.Run{
 		Verdict: "invalid", Name: "mine", Dir: "/runs/mine", Command: "checker run --config /runs/mine/plan.yaml",
 		Headline: "# panic: [a](http://a.test/) ![b](//b.test/b.png) <https://c.test|c> www.d.test e.test/x f@f.test " +
 			"<@U1> <@&2> @alice #general **bold** _slanted_ `code` ~~gone~~ ||hidden|| &commat;all mailto:g",

@@ -81,7 +81,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 				return err
 			}
 			*status = judgement.Status
-			notifyRun(cmd, to, report)
+			notifyResult(cmd, to, report)
 			defer reportToGitHub(cmd, report)
 			if err := show(cmd, judgement, report); err != nil {
 				return err
@@ -184,7 +184,7 @@ also send the verdict to a chat.`,
 			}
 			judgement, run, err := harness.Redraw(harness.Directory(dir))
 			if err == nil {
-				notifyRun(cmd, to, run)
+				notifyResult(cmd, to, run)
 			}
 			return judgement, run, err
 		}, false)
@@ -273,18 +273,18 @@ func show(cmd *cobra.Command, judgement *harness.Judgement, report *reports.Run)
 	if wantsJSON(cmd) {
 		return printJSON(cmd.OutOrStdout(), "the verdict", judgement)
 	}
-	write := reports.WriteText
-	if isQuiet(cmd) {
-		write = reports.WriteBrief
-	}
-	return printReport(cmd, func(w io.Writer, colour bool) error { return write(w, report, colour) })
+	return printReport(cmd, report)
 }
 
-// printReport prints what write produces as the result of a command.
-func printReport(cmd *cobra.Command, write func(w io.Writer, colour bool) error) error {
+// printReport prints the text of a result, or its brief form.
+func printReport[R reports.Tested](cmd *cobra.Command, result R) error {
+	write := reports.WriteText[R]
+	if isQuiet(cmd) {
+		write = reports.WriteBrief[R]
+	}
 	out := cmd.OutOrStdout()
 	var text strings.Builder
-	if err := write(&text, coloured(out)); err != nil {
+	if err := write(&text, result, coloured(out)); err != nil {
 		return err
 	}
 	return printResult(out, text.String())

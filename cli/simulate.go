@@ -294,7 +294,7 @@ func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status 
 		printLine(progressTo(cmd, out), "note: %s", onlyLowestSeed)
 	}
 	if showPage(cmd, out, s.Plan.Runs, search) {
-		addSearchToJob(false, search)
+		reportToGitHub(cmd, search)
 	}
 	return unwritten
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // addForProgram adds the flags that only the simulation of a program has.
@@ -91,7 +91,7 @@ func (f *simulateFlags) simulateProgram(cmd *cobra.Command, status *harness.Stat
 	if err := validateExploration(&o); err != nil {
 		return err
 	}
-	return explore(cmd, &f.workers, o, func(*reports.Run) {}, status)
+	return explore(cmd, &f.workers, o, func(*results.Exploration) {}, status)
 }
 
 // maxRepetitions is how often a saved plan runs at most, if its history differs each time.

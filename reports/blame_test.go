@@ -101,7 +101,7 @@ func TestAWarningStandsBesideTheVerdict(t *testing.T) {
 	for _, warnings := range [][]string{nil, {warning}} {
 		r.Warnings, search.Warnings = warnings, warnings
 		var text, page, summary strings.Builder
-		err := errors.Join(WriteSearchText(&text, search, false), WriteSearchHTML(&page, search), WriteSearchSummary(&summary, search))
+		err := errors.Join(WriteText(&text, search, false), WriteHTML(&page, search), WriteSummary(&summary, search))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -29,11 +29,11 @@ func TestABriefResultHasTheVerdictAndWhereToLook(t *testing.T) {
 	search := &results.Exploration{
 		Verdict: "invalid", Headline: "1 failure", Dir: "d", Seed: 8, Failures: []results.Failure{{Title: "Crash", Command: "a"}},
 	}
-	night := &results.Night{Status: 1, Seed: 9, Command: "b", Tests: []results.NightTest{ran("etcd", "set", "kill", results.Invalid, "lost")}}
+	night := &results.Night{Status: 1, Seed: 9, Command: "b", Page: "page", Tests: []results.NightTest{ran("etcd", "set", "kill", results.Invalid, "lost")}}
 	const want = "INVALID  1 failure\n  failure  Crash\n  rerun    a\n  seed     8\n  page     d/index.html\n" +
 		"INVALID  1 of 1 test failed, 1 new.\n  failure  etcd-set-kill: lost\n  seed     9\n  report   page\n  rerun    b\n"
 	var text strings.Builder
-	err := errors.Join(WriteSearchBrief(&text, search, false), WriteNightBrief(&text, night, "page", false))
+	err := errors.Join(WriteBrief(&text, search, false), WriteBrief(&text, night, false))
 	if err != nil || text.String() != want {
 		t.Errorf("%q: %v", text.String(), err)
 	}
@@ -59,7 +59,7 @@ func TestTheTerminalCountsTheGroupsIfThereAreSeveral(t *testing.T) {
 func TestOnlyAnUndecidedSearchNamesThePageOnTroubleshooting(t *testing.T) {
 	for verdict, want := range map[string]bool{"valid": false, "invalid": false, "unknown": true} {
 		var text strings.Builder
-		err := WriteSearchText(&text, &results.Exploration{Verdict: verdict}, false)
+		err := WriteText(&text, &results.Exploration{Verdict: verdict}, false)
 		if err != nil || strings.Contains(text.String(), "docs/troubleshooting.md") != want {
 			t.Errorf("%q: %v", text.String(), err)
 		}

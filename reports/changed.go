@@ -92,29 +92,6 @@ func changedFields(c *results.ChangedCode, most int) []Field {
 	})
 }
 
-// changed writes the changed lines below the verdict of a search.
-func (t *terminal) changed(c *results.ChangedCode) {
-	if !isNotable(c) {
-		return
-	}
-	var text strings.Builder
-	text.WriteString(oneLine(changedSummary(c)))
-	for _, field := range changedFields(c, maxPlacesInTerminal) {
-		text.WriteString("\n" + field.Key + ": " + oneLine(field.Value))
-	}
-	t.item("changed", text.String())
-}
-
-func writeChanged(c *results.ChangedCode, b *strings.Builder) {
-	if !isNotable(c) {
-		return
-	}
-	fmt.Fprintf(b, "\n**Changed code:** %s\n\n", markdown(changedSummary(c), 1000))
-	writeList(b, changedFields(c, maxPlacesInSummary), 10_000)
-	// Without the rule, this list and the next one would be shown as one.
-	b.WriteString("\n---\n")
-}
-
 // changedView is what the page of a search shows of the changed lines.
 type changedView struct {
 	Summary string

@@ -15,9 +15,9 @@ func TestEveryReportOfASearchNamesTheChangedLinesThatNeverRan(t *testing.T) {
 		{File: "<script>\x1b.go", Line: 1, LastLine: 1, Lines: 1, State: results.LineNeverTrue},
 	}}
 	for name, write := range map[string]func(io.Writer) error{
-		"page": of(WriteSearchHTML, e), "summary": of(WriteSearchSummary, e),
-		"text":       func(w io.Writer) error { return WriteSearchText(w, e, false) },
-		"brief text": func(w io.Writer) error { return WriteSearchBrief(w, e, false) },
+		"page": of(WriteHTML, e), "summary": of(WriteSummary, e),
+		"text":       func(w io.Writer) error { return WriteText(w, e, false) },
+		"brief text": func(w io.Writer) error { return WriteBrief(w, e, false) },
 	} {
 		textWith := func(c *results.ChangedCode) string {
 			var text strings.Builder

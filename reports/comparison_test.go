@@ -32,8 +32,9 @@ func TestRunsOfOneSystemArePutTogether(t *testing.T) {
 	c := results.Compared{System: "etcd", Runs: runs, Measures: rundir.Measure(
 		measured(100, time.Second, 10*time.Millisecond), measured(100, 3*time.Second, -1), measured(400, 2*time.Second, 30*time.Millisecond),
 	)}
-	if c.Verdicts() != "1 invalid, 2 valid" || c.Served != 0.5 || c.P99 != 9*time.Millisecond {
-		t.Errorf("%s, served %v, p99 %s", c.Verdicts(), c.Served, c.P99)
+	verdict := (&results.Comparison{Systems: []results.Compared{c}}).Verdict()
+	if verdict != "invalid" || c.Served != 0.5 || c.P99 != 9*time.Millisecond {
+		t.Errorf("%s, served %v, p99 %s", verdict, c.Served, c.P99)
 	}
 	if want := (rundir.Recoveries{Times: []time.Duration{time.Second, 2 * time.Second, 3 * time.Second}, Median: 2 * time.Second, Most: 3 * time.Second}); !cmp.Equal(want, c.LeaderLoss) {
 		t.Errorf("a fault that did not cost the leader counts, or one that did does not: %+v", c.LeaderLoss)
@@ -56,10 +57,10 @@ func TestAComparisonNamesWhatWasNotValidAndInjectsNothing(t *testing.T) {
 		{System: hostile, Runs: []results.ComparedRun{{Seed: 7, Verdict: "invalid", Headline: "lost\x1b[2J a write " + hostile, Dir: "runs/x"}}},
 	}}
 	var text, page bytes.Buffer
-	if err := WriteComparisonText(&text, c); err != nil {
+	if err := WriteText(&text, c, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteComparisonHTML(&page, c); err != nil {
+	if err := WriteHTML(&page, c); err != nil {
 		t.Fatal(err)
 	}
 	if s := text.String(); !strings.Contains(s, "lost?[2J a write") || strings.Contains(s, "Every promise") {

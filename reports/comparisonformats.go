@@ -6,12 +6,10 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"text/tabwriter"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
@@ -26,7 +24,6 @@ type comparisonView struct {
 func (v comparisonView) Columns() int { return len(v.Names) + 1 }
 
 func newComparisonView(c *results.Comparison) comparisonView {
-	c = mask.Record(c)
 	view := comparisonView{Comparison: c}
 	view.Names = lists.Map(c.Systems, results.Compared.ColumnName)
 	for _, row := range ComparisonRows(c) {
@@ -58,47 +55,41 @@ func (f *footnotes) mark(note string) string {
 // ranges on lines of their own, three systems then fit into 80 columns.
 const maxTerminalFact = 15
 
-// WriteComparisonText writes the verdict and the table of the comparison for a terminal, with the reasons as footnotes.
-func WriteComparisonText(w io.Writer, c *results.Comparison) error {
-	view := newComparisonView(c)
-	var b strings.Builder
-	fmt.Fprintf(&b, "\n%s  %s\n", strings.ToUpper(view.Verdict()), printable(oneLine(view.Headline())))
+// text writes the verdict and the table, with the reasons as footnotes.
+func (c comparisonView) text(t *terminal) {
+	t.line("")
+	t.verdict(c.Verdict(), c.Headline())
 	var notes footnotes
-	table := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
-	heading := strings.Join(lists.Map(view.Names, printable), "\t")
-	for _, section := range view.Sections {
+	var aligned strings.Builder
+	table := tabwriter.NewWriter(&aligned, 0, 4, 2, ' ', 0)
+	for _, section := range c.Sections {
 		// An empty line needs its tabs too, because the columns would otherwise begin anew.
-		fmt.Fprintln(table, strings.Repeat("\t", len(view.Names)))
-		fmt.Fprintf(table, "%s\t%s\n", section[0].Section, heading)
+		fmt.Fprintln(table, strings.Repeat("\t", len(c.Names)))
+		fmt.Fprintf(table, "%s\t%s\n", section[0].Section, lists.Join(c.Names, "\t", oneLine))
 		for _, row := range section {
 			writeRow(row, table, &notes)
 		}
 	}
-	if err := table.Flush(); err != nil {
-		return err
+	_ = table.Flush() // It writes to memory.
+	for line := range strings.Lines(aligned.String()) {
+		t.line("%s", verbatim(strings.TrimRight(line, " \n")))
 	}
 	if len(notes) > 0 {
-		b.WriteString("\n")
+		t.line("")
 	}
 	for i, note := range notes {
-		fmt.Fprintf(&b, "[%d] %s\n", i+1, note)
+		t.line("[%d] %s", i+1, verbatim(note))
 	}
-	for _, note := range view.Notes {
-		fmt.Fprintf(&b, "\nnote: %s\n", printable(note))
+	for _, note := range c.Notes {
+		t.line("\nnote: %s", verbatim(note))
 	}
-	for line := range strings.Lines(b.String()) {
-		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // writeRow writes a row with tabs between its cells. The ranges of its figures follow on a second line.
 func writeRow(r results.ComparisonRow, table io.Writer, notes *footnotes) {
 	var texts, ranges []string
 	for _, cell := range r.Cells {
-		text, reason := printable(oneLine(cell.Text)), printable(cell.Reason)
+		text, reason := oneLine(cell.Text), cell.Reason
 		spread := ""
 		switch {
 		case text == textNotMeasured && reason != "":
@@ -108,71 +99,47 @@ func writeRow(r results.ComparisonRow, table io.Writer, notes *footnotes) {
 		case strings.HasPrefix(r.Section, sectionOfMeasures):
 			text, spread, _ = strings.Cut(strings.TrimSuffix(text, ")"), " (")
 		case cell.Verdict == string(checkers.Invalid) || strings.Contains(text, harnessFailed):
-			reason += strings.TrimRight("\n    "+printable(cell.Report), "\n ")
+			reason += strings.TrimRight("\n    "+cell.Report, "\n ")
 		}
 		texts = append(texts, text+notes.mark(reason))
 		ranges = append(ranges, strings.Replace(spread, " to ", "–", 1))
 	}
-	fmt.Fprintf(table, "  %s\t%s\n", printable(r.Name), strings.Join(texts, "\t"))
+	fmt.Fprintf(table, "  %s\t%s\n", oneLine(r.Name), strings.Join(texts, "\t"))
 	if strings.Join(ranges, "") != "" {
 		fmt.Fprintf(table, "    range\t%s\n", strings.Join(ranges, "\t"))
 	}
 }
 
-// maxMarkdownCell bounds a text of a system in the summary.
-const maxMarkdownCell = 300
-
-// WriteComparisonSummary writes the table of the comparison in Markdown, with the reasons as footnotes. Its links work
-// in the directory of the comparison.
-func WriteComparisonSummary(w io.Writer, c *results.Comparison) error {
-	view := newComparisonView(c)
-	escape := func(text string) string { return markdown(text, maxMarkdownCell) }
-	var b strings.Builder
+// summary writes the table, with the reasons as footnotes. Its links work in the directory of the comparison.
+func (c comparisonView) summary(m *markdownText) {
+	m.printf("**%s %s** %s\n\n", sign(c.Verdict()), strings.ToUpper(c.Verdict()), c.Headline())
+	m.table(append([]string{""}, c.Names...)...)
 	var notes footnotes
-	fmt.Fprintf(&b, "**%s %s** %s\n\n", sign(view.Verdict()), strings.ToUpper(view.Verdict()), escape(view.Headline()))
-	fmt.Fprintf(&b, "| | %s |\n|%s\n", lists.Join(view.Names, " | ", escape), strings.Repeat("---|", view.Columns()))
-	for _, section := range view.Sections {
-		fmt.Fprintf(&b, "| **%s** |%s\n", escape(section[0].Section), strings.Repeat(" |", len(view.Names)))
+	for _, section := range c.Sections {
+		m.printf("| **%s** |%s\n", section[0].Section, markup(strings.Repeat(" |", len(c.Names))))
 		for _, row := range section {
-			cells := lists.Join(row.Cells, " | ", func(cell results.ComparisonCell) string {
-				text := escape(cell.Text)
-				if cell.Report != "" {
-					text = fmt.Sprintf("[%s](<%s>)", text, reportAddress(cell.Report))
+			m.printf("| %s |", row.Name)
+			for _, cell := range row.Cells {
+				if cell.Report == "" {
+					m.printf(" %s", cell.Text)
+				} else {
+					m.printf(" [%s](<%s>)", cell.Text, markup(reportAddress(cell.Report)))
 				}
-				return text + escape(notes.mark(cell.Reason))
-			})
-			fmt.Fprintf(&b, "| %s | %s |\n", escape(row.Name), cells)
+				m.printf("%s |", notes.mark(cell.Reason))
+			}
+			m.printf("\n")
 		}
 	}
-	b.WriteString("\n")
+	m.printf("\n")
 	for i, note := range notes {
-		fmt.Fprintf(&b, "%d. Reason: %s\n", i+1, escape(note))
+		m.printf("%d. Reason: %s\n", i+1, note)
 	}
-	for _, note := range view.Notes {
-		fmt.Fprintf(&b, "\nNote: %s\n", escape(note))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	m.paragraphs("Note: %s", c.Notes...)
 }
 
-var comparisonPage = sync.OnceValue(func() *template.Template {
-	functions := template.FuncMap{
-		"report": reportAddress, "join": strings.Join, "upper": strings.ToUpper, "sign": sign, "tone": tone,
-	}
-	return template.Must(template.New("comparison").Funcs(functions).Parse(pageFile("comparison.html.tmpl")))
-})
-
-// WriteComparisonHTML writes the comparison as one page that needs no network. It links to the reports of the runs
-// beside the comparison's directory.
-func WriteComparisonHTML(w io.Writer, c *results.Comparison) error {
-	page := struct {
-		comparisonView
-		Style template.CSS
-	}{newComparisonView(c), template.CSS(pageStyle())} // The style is our own.
-	var b strings.Builder
-	if err := comparisonPage().Execute(&b, page); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, strings.Map(upright, b.String()))
-	return err
+func (c comparisonView) page() (page, error) {
+	return page{
+		Title: "Comparison: " + strings.Join(c.Names, ", "), Class: "comparison", View: c,
+		templates: []string{"comparison"}, functions: template.FuncMap{"report": reportAddress},
+	}, nil
 }

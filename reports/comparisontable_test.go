@@ -115,7 +115,7 @@ func TestVerdictsViolationsAndDifferencesComeFirst(t *testing.T) {
 func everyFormat(t *testing.T, c *results.Comparison) map[string]string {
 	t.Helper()
 	var text, summary, page bytes.Buffer
-	err := errors.Join(WriteComparisonText(&text, c), WriteComparisonSummary(&summary, c), WriteComparisonHTML(&page, c))
+	err := errors.Join(WriteText(&text, c, false), WriteSummary(&summary, c), WriteHTML(&page, c))
 	if err != nil {
 		t.Fatal(err)
 	}

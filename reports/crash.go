@@ -193,7 +193,7 @@ func (c *crash) text() string {
 		if line.IsFrame {
 			margin = frameMargin
 		}
-		t.line("%s", strings.TrimRight(margin+line.Text, " "))
+		t.line("%s", verbatim(strings.TrimRight(margin+line.Text, " ")))
 	}
 	if c.Loss != "" {
 		t.line("\n  %s", c.Loss)

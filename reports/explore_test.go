@@ -25,8 +25,8 @@ func TestTheReportsOfASearchNameEachFailureAsText(t *testing.T) {
 	} {
 		var text, summary, junit, annotations, page strings.Builder
 		var parsed testsuites
-		if err := errors.Join(WriteSearchText(&text, &c.Exploration, false), WriteSearchSummary(&summary, &c.Exploration), WriteSearchJUnit(&junit, &c.Exploration),
-			WriteSearchAnnotations(&annotations, &c.Exploration), WriteSearchHTML(&page, &c.Exploration), xml.Unmarshal([]byte(junit.String()), &parsed)); err != nil {
+		if err := errors.Join(WriteText(&text, &c.Exploration, false), WriteSummary(&summary, &c.Exploration), WriteJUnit(&junit, &c.Exploration),
+			WriteAnnotations(&annotations, &c.Exploration), WriteHTML(&page, &c.Exploration), xml.Unmarshal([]byte(junit.String()), &parsed)); err != nil {
 			t.Fatal(err)
 		}
 		if suite := parsed.Suites[0]; suite.Failures != c.failures || suite.Errors != c.errors || suite.Tests != len(suite.Cases) {
@@ -71,7 +71,7 @@ func TestThePageOfASearchHasItsFailuresCoverageAndGaps(t *testing.T) {
 		Job: rundir.Job{Link: "https://ci.example/7", Files: "https://ci.example/7/runs/explore/1"},
 	}
 	var page, summary, text strings.Builder
-	if err := errors.Join(WriteSearchHTML(&page, e), WriteSearchSummary(&summary, e), WriteSearchText(&text, e, false)); err != nil {
+	if err := errors.Join(WriteHTML(&page, e), WriteSummary(&summary, e), WriteText(&text, e, false)); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
@@ -99,7 +99,7 @@ func TestASearchPrintsTheLikelyCauseOfAFailure(t *testing.T) {
 	run := crashedRun(t, true)
 	var text strings.Builder
 	e := &results.Exploration{Verdict: "invalid", Failures: []results.Failure{{Title: "Crash", Run: &run.Run}, {Title: "Other", Run: &results.Run{}}}}
-	if err := WriteSearchText(&text, e, false); err != nil || strings.Count(text.String(), "\n  cause ") != 1 {
+	if err := WriteText(&text, e, false); err != nil || strings.Count(text.String(), "\n  cause ") != 1 {
 		t.Errorf("%v: %s", err, text.String())
 	}
 }

@@ -4,32 +4,17 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
-	"io"
 	"net/url"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/results"
 )
-
-var searchPage = sync.OnceValue(func() *template.Template {
-	return template.Must(template.New("search").Funcs(template.FuncMap{
-		"brief":  func(s string) string { return words.ShortAtWord(oneLine(s), 500) },
-		"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
-		"count":  grouped, "duration": duration, "plural": plural, "sign": sign, "tone": tone, "upper": strings.ToUpper,
-		"report": reportAddress, "topics": results.Checklist.ByTopic, "label": ruleLabel, "byCount": results.ByCount,
-		"rows": results.Stages.Rows, "remark": results.Stages.Remark, "result": results.Interruption.Result,
-		"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
-		"odd":    func(i int) bool { return i%2 == 1 },
-	}).Parse(pageFile("search.html.tmpl")))
-})
 
 // reportAddress returns the address of a report on the page of a search or a comparison. All of these are two
 // directories below the runs, so the address also works in a copy of the runs.
@@ -43,53 +28,33 @@ func reportAddress(report string) string {
 	return address.EscapedPath()
 }
 
-// searchView is what the template sees.
-type searchView struct {
-	*results.Exploration
-	Style   template.CSS
-	Changed *changedView
-	Lost    string
-	Origin  string
-	// Tried and Untried divide the rules, because a short search tries only a few.
-	Tried, Untried results.Checklist
-	Facts          []Field
-	Tables         []countTable
-	Curve          *statesCurve
-	Untested       []untestedRow
-	Findings       []results.KnownRow
-	Remarks        []string
-	Details        []Field
+// page needs no script, and uses only what explore.json has.
+func (e search) page() (page, error) {
+	return page{
+		Title: sign(e.Verdict) + " " + e.Name + ": " + words.ShortAtWord(oneLine(e.Headline), 500),
+		Class: "search", View: e, templates: []string{"search"},
+		functions: template.FuncMap{
+			"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
+			"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
+			"odd":    func(i int) bool { return i%2 == 1 },
+			"report": reportAddress, "label": ruleLabel, "byCount": results.ByCount, "lost": describeLostChecks,
+			"changed": viewChanged,
+		},
+	}, nil
 }
 
-// WriteSearchHTML writes the search as one page that needs neither a network nor a script. It uses only what
-// explore.json has, and links to the reports of the runs beside the search's directory.
-func WriteSearchHTML(w io.Writer, record *results.Exploration) error {
-	e := search{mask.Record(record)}
-	view := searchView{
-		Exploration: e.Exploration,
-		Style:       template.CSS(pageStyle()), // the style is ours
-		Changed:     viewChanged(e.Coverage.Changed),
-		Lost:        describeLostChecks(e.LostChecks),
-		Origin:      dateAndCommit(e.Started, cmp.Or(e.Commit, e.Job.Commit)),
-		Tried:       lists.Filter(e.Rules, func(r results.Rule) bool { return !isUntried(r) }),
-		Untried:     lists.Filter(e.Rules, isUntried),
-		Facts:       e.facts(),
-		Tables: []countTable{
-			newCountTable("fault", "took effect", e.Coverage.Faults),
-			newCountTable("workload", "tests", e.Coverage.Workloads),
-		},
-		Curve:    e.curve(),
-		Untested: e.untestedRows(),
-		Findings: e.KnownRows(),
-		Remarks:  e.Remarks(),
-		Details:  e.details(),
-	}
-	var b strings.Builder
-	if err := searchPage().Execute(&b, view); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, strings.Map(upright, b.String()))
-	return err
+// Origin says when the search ran, and at which commit.
+func (e search) Origin() string { return dateAndCommit(e.Started, cmp.Or(e.Commit, e.Job.Commit)) }
+
+// RulesThat returns the rules that were tried, or the others, because a short search tries only a few.
+func (e search) RulesThat(wereTried bool) results.Checklist {
+	return lists.Filter(e.Rules, func(r results.Rule) bool { return isUntried(r) != wereTried })
+}
+
+// Tables returns the counts of the faults and of the workloads.
+func (e search) Tables() []countTable {
+	c := e.Coverage
+	return []countTable{newCountTable("fault", "took effect", c.Faults), newCountTable("workload", "tests", c.Workloads)}
 }
 
 // dateAndCommit says when something was tested, and at which commit if that is known.
@@ -101,8 +66,8 @@ func dateAndCommit(at time.Time, commit string) string {
 	return fmt.Sprintf("%s at commit %.12s", date, commit)
 }
 
-// facts returns the numbers below the heading.
-func (e search) facts() []Field {
+// Facts returns the numbers below the heading.
+func (e search) Facts() []Field {
 	c := e.Coverage
 	facts := []Field{
 		{"decided tests", grouped(e.Decided) + " of " + grouped(e.Tests)},
@@ -122,8 +87,8 @@ func (e search) facts() []Field {
 	}...)
 }
 
-// details returns the facts at the end of the page.
-func (e search) details() []Field {
+// Details returns the facts at the end of the page.
+func (e search) Details() []Field {
 	details := []Field{
 		{"system", e.System},
 		{"started", e.Started.UTC().Format("2006-01-02 15:04 UTC")},
@@ -180,8 +145,8 @@ type curveMark struct {
 	Number int
 }
 
-// curve returns nil for a search without states.
-func (e search) curve() *statesCurve {
+// Curve returns nil for a search without states.
+func (e search) Curve() *statesCurve {
 	c := e.Coverage
 	if c.States == 0 || e.OnlyRules || e.Spent <= 0 {
 		return nil
@@ -210,7 +175,8 @@ type untestedRow struct {
 	Names     []string
 }
 
-func (e search) untestedRows() []untestedRow {
+// Untested groups what no test has had.
+func (e search) Untested() []untestedRow {
 	var rows []untestedRow
 	for _, u := range e.Coverage.Untested {
 		i := slices.IndexFunc(rows, func(row untestedRow) bool { return row.Kind == u.Kind && row.Why == u.Why })

@@ -67,13 +67,7 @@ func (e search) essentialItems() []Field {
 // optionalItems returns the other items, the most useful first.
 func (e search) optionalItems() []Field {
 	var items []Field
-	add := func(label string, texts ...string) {
-		for _, text := range texts {
-			if text != "" {
-				items = append(items, Field{label, text})
-			}
-		}
-	}
+	add := func(label string, texts ...string) { items = append(items, fieldsFor(label, texts)...) }
 	advice := e.Advice[:min(len(e.Advice), maxAdviceShown)]
 	first := min(len(advice), 1)
 	add("faults", firstOf(lists.Map(results.NamesByCount(e.Coverage.Faults), func(name string) string {
@@ -105,22 +99,17 @@ func firstOf(texts []string, length int) string {
 func (e search) screenWith(items []Field, concernLength int, colour bool) string {
 	t := &terminal{colour: colour}
 	for _, label := range screenLabels {
-		for _, item := range items {
-			if item.Key == label {
-				t.item(label, item.Value)
-			}
-		}
+		t.items(lists.Filter(items, func(item Field) bool { return item.Key == label }))
 	}
 	t.line("")
 	t.verdict(e.Verdict, e.Headline)
-	t.lostChecks(e)
-	t.changed(e.Coverage.Changed)
+	t.items(e.qualifications())
 	warnings := lists.Map(e.FirstWarnings, func(w rundir.Warning) string { return w.Text })
 	if len(warnings) == 0 { // Earlier releases have not saved the kinds.
 		warnings = e.Warnings
 	}
 	for _, warning := range warnings {
-		t.line("  %s  %s", t.paint(yellow, "warning"), shortOutsidePasted(printable(oneLine(warning)), concernLength))
+		t.warning(warning, concernLength)
 	}
 	caveats, caveatLength := oneOfEachForm(e.Caveats), concernLength
 	if len(e.LostChecks) > 0 {
@@ -128,7 +117,7 @@ func (e search) screenWith(items []Field, concernLength int, colour bool) string
 		caveats, caveatLength = e.Caveats, maxLossLength
 	}
 	for _, caveat := range caveats {
-		t.item("note", shortOutsidePasted(printable(oneLine(caveat)), caveatLength))
+		t.item("note", shortOutsidePasted(oneLine(caveat), caveatLength))
 	}
 	t.item("page", e.Page())
 	return t.String()
@@ -159,3 +148,6 @@ func hasSameForm(a, b string) bool {
 	different := lists.Filter(ours, func(word string) bool { return !slices.Contains(theirs, word) })
 	return len(ours) == len(theirs) && 5*len(different) <= len(ours)
 }
+
+// maxLossLength limits a note that says why a hook is lost, which may quote a compiler and list all invariants.
+const maxLossLength = 2000

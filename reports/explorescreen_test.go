@@ -29,7 +29,7 @@ func TestAPassingSearchFitsOnAScreenAndKeepsWhatQualifiesItsVerdict(t *testing.T
 	e.Caveats = append(e.Caveats, e.Caveats[12]+" for another reason")
 	e.FirstWarnings = []rundir.Warning{{Text: "a node was slow" + filler}, {Text: "the states differ" + filler}}
 	var text, junit strings.Builder
-	if err := errors.Join(WriteSearchText(&text, e, false), WriteSearchJUnit(&junit, e)); err != nil {
+	if err := errors.Join(WriteText(&text, e, false), WriteJUnit(&junit, e)); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"1 not tried", "bug 0", "the states differ", "could not be compared", "11 more like this"} {

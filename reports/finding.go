@@ -171,9 +171,9 @@ func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
 		return nil
 	}
 	v := all[at]
-	what := cmp.Or(printable(oneLine(v.Kind)), "these operations are not linearizable")
+	what := cmp.Or(oneLine(v.Kind), "these operations are not linearizable")
 	if v.Key != "" {
-		what += " (key " + printable(oneLine(v.Key)) + ")"
+		what += " (key " + oneLine(v.Key) + ")"
 	}
 	t.line("  %s:", what)
 	for i, op := range shownCore(v) {
@@ -185,8 +185,7 @@ func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
 		if op.IsInitial() {
 			who = "initial value"
 		}
-		t.line("  %2s  %12s – %-12s  %-12s %-6s %s", operationLabel(i), clock(op.Call), returned(op), who,
-			printable(oneLine(op.Node)), printable(oneLine(did)))
+		t.line("  %2s  %12s – %-12s  %-12s %-6s %s", operationLabel(i), clock(op.Call), returned(op), who, op.Node, did)
 	}
 	t.list("why", reasons(v))
 	return v.Situation

@@ -1,81 +1,31 @@
 package reports
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/results"
 )
 
-// WriteAnnotations writes one workflow command of GitHub Actions for each result that is not valid and for each failure
-// of the harness: an error, or a warning for unknown. The runner shows them on the job's page.
-func WriteAnnotations(w io.Writer, r *Run) error {
-	r = r.masked()
-	var b annotations
-	name := cmp.Or(r.Name, "Capsize")
-	for _, problem := range r.Harness {
-		b.add("error", name+": the harness failed", problem)
+// annotation is an error or a warning, which GitHub shows on the page of a job.
+type annotation struct {
+	level, title string
+	lines        []string
+}
+
+// WriteAnnotations writes what has failed or is undecided as workflow commands of GitHub Actions.
+func WriteAnnotations[R Tested](w io.Writer, result R) error {
+	// The runner requires these escapes. A safe line has no carriage return.
+	data := strings.NewReplacer("%", "%25", "\n", "%0A")
+	property := strings.NewReplacer("%", "%25", ":", "%3A", ",", "%2C")
+	var text strings.Builder
+	for _, a := range testedDocumentOf(result).annotations() {
+		lines := lists.Join(a.lines, "\n", func(line string) string { return safeLine(line, 2000) })
+		fmt.Fprintf(&text, "::%s title=%s::%s\n", a.level, property.Replace(safeLine(a.title, 200)), data.Replace(lines))
 	}
-	found := len(r.Harness) > 0
-	for _, result := range r.Results {
-		switch result.EffectiveVerdict() {
-		case checkers.Valid:
-			continue
-		case checkers.Invalid:
-			title := result.Checker
-			if r.isDeciding(result) {
-				title = r.Title
-			}
-			b.add("error", name+": "+title, result.Summary, "rerun: "+r.Command)
-		default:
-			b.add("warning", name+": "+result.Checker, result.Summary)
-		}
-		found = true
-	}
-	if r.Verdict != string(checkers.Valid) && !found {
-		b.add("error", name, r.Headline)
-	}
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, text.String())
 	return err
-}
-
-// annotations gathers workflow commands.
-type annotations struct{ strings.Builder }
-
-// add writes an error, or a warning.
-func (a *annotations) add(level, title string, lines ...string) {
-	for i := range lines {
-		lines[i] = safeLine(lines[i], 2000)
-	}
-	fmt.Fprintf(a, "::%s title=%s::%s\n", level, commandProperty(safeLine(title, 200)),
-		commandData(strings.Join(lines, "\n")))
-}
-
-// WriteNightAnnotations writes an error for each kind of failure of a nightly run, the most important first. GitHub
-// shows ten for each step.
-func WriteNightAnnotations(w io.Writer, record *results.Night) error {
-	n := night{mask.Record(record)}
-	var b annotations
-	for _, g := range n.groups(n.OpenBugs()) {
-		lines := append([]string{g.Label() + ": " + g.What()}, lists.Map(g.Fields, fieldLine)...)
-		b.add("error", g.First.Title(), lines...)
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// The runner requires this escape for %, line ends, and in properties : and ,.
-func commandData(s string) string {
-	return strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A").Replace(s)
-}
-
-func commandProperty(s string) string {
-	return strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",", "%2C").Replace(s)
 }
 
 // WithoutCommands returns a writer to w that disables workflow commands in the text. GitHub's runner executes them

@@ -3,6 +3,7 @@ package reports
 import (
 	"bytes"
 	"encoding/xml"
+	"html/template"
 	"io"
 	"maps"
 	"regexp"
@@ -145,10 +146,10 @@ func TestThePolicyLetsThePagesOwnScriptRunAndNoOther(t *testing.T) {
 	page := written(t, WriteHTML, invalidRun(500))
 	_, rest, _ := strings.Cut(page, "<script>")
 	script, _, _ := strings.Cut(rest, "</script>")
-	if !strings.Contains(policy(script), "script-src 'sha256-") || policy(script) != policy(pageScript()) {
+	if !strings.Contains(policy(template.JS(script)), "script-src 'sha256-") || policy(template.JS(script)) != policy(template.JS(pageScript())) {
 		t.Error("the script in the page is not the one that the policy names")
 	}
-	if escaped := strings.ReplaceAll(policy(script), "'", "&#39;"); !strings.Contains(page, strings.ReplaceAll(escaped, "+", "&#43;")) {
+	if escaped := strings.ReplaceAll(policy(template.JS(script)), "'", "&#39;"); !strings.Contains(page, strings.ReplaceAll(escaped, "+", "&#43;")) {
 		t.Error("the page does not carry the policy")
 	}
 }
@@ -228,8 +229,8 @@ func TestHostileTextStaysTextInTheMarkdownOfSearchesNightsAndMutants(t *testing.
 		found := Detection{Checker: text, Seeds: 1}
 		power := &Power{Seeds: 1, Mutants: []Mutant{{Name: text, Layer: text, About: text, Virtual: found, Real: found}}}
 		for _, write := range []func(io.Writer) error{
-			of(WriteSearchSummary, search),
-			func(w io.Writer) error { return WriteNightSummary(w, night) },
+			of(WriteSummary, search),
+			func(w io.Writer) error { return WriteSummary(w, night) },
 			func(w io.Writer) error { return WritePowerMarkdown(w, power) },
 		} {
 			var summary strings.Builder
@@ -250,7 +251,7 @@ func TestAHintAfterNotesKeepsItsBackslashes(t *testing.T) {
 
 func TestACommandWithBackticksIsOneCodeSpan(t *testing.T) {
 	for command, want := range map[string]string{"a b": "` a b `", "a `b`": "`` a `b` ``", "``": "``` `` ```", "": "–"} {
-		if got := codeSpan(command); got != want {
+		if got := string(codeSpan(command)); got != want {
 			t.Errorf("codeSpan(%q) = %q, want %q", command, got, want)
 		}
 	}

@@ -9,14 +9,13 @@ import (
 	"html/template"
 	"io"
 	"strings"
-	"sync"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 //go:embed page/*.css page/*.js page/*.tmpl
@@ -41,40 +40,44 @@ func pageScript() string {
 		pageFile("logs.js") + pageFile("timeline.js") + pageFile("report.js") + pageFile("copy.js")
 }
 
-var page = sync.OnceValue(func() *template.Template {
-	return template.Must(template.New("report").Funcs(template.FuncMap{
-		"clock":    clock,
-		"count":    grouped,
-		"describe": describeWithRevision,
-		"duration": duration,
-		"ink":      inkOf,
-		"textink":  textInkOf,
-		"meaning":  meaning,
-		"methods":  methodsOf,
-		"picture":  safePicture,
-		"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
-		"first":    firstLine,
-		"notation": notationOf,
-		"outcome":  outcome,
-		"plural":   plural,
-		"brief":    func(s string) string { return short(oneLine(s), 500) },
-		"returned": returned,
-		"sign":     sign,
-		"took":     took,
-		"download": download,
-		"wall":     new(Run).wall, // replaced for each page
-		"upper":    strings.ToUpper,
-	}).Parse(pageFile("report.html.tmpl") + pageFile("pictures.html.tmpl") + pageFile("timeline.html.tmpl") +
-		pageFile("proof.html.tmpl") + pageFile("story.html.tmpl")))
-})
+// page is what the frame needs to show a document.
+type page struct {
+	Title string
+	// Class is the class of the body.
+	Class  string
+	Script template.JS
+	// View is the input of the templates, which may call functions besides the common ones.
+	View      any
+	templates []string
+	functions template.FuncMap
+}
 
-// pageData is what the template sees.
+// WriteHTML writes a result as one page that needs no network. Any page but that of a run must be two directories below
+// the runs, to whose reports it links.
+func WriteHTML[R Result](w io.Writer, result R) error {
+	p, err := documentOf(result).page()
+	if err != nil {
+		return err
+	}
+	frame := template.New("frame").Funcs(Words()).Funcs(p.functions).Funcs(template.FuncMap{
+		"style":  func() template.CSS { return template.CSS(pageStyle()) }, // The style is our own.
+		"brief":  func(s string) string { return words.ShortAtWord(oneLine(s), 500) },
+		"policy": policy, "tone": tone, "upper": strings.ToUpper,
+	})
+	source := func(name string) string { return pageFile(name + ".html.tmpl") }
+	template.Must(frame.Parse(source("frame")))
+	template.Must(frame.New("body").Parse(lists.Join(p.templates, "", source)))
+	var b bytes.Buffer
+	if err := frame.Execute(&b, p); err != nil {
+		return err
+	}
+	_, err = w.Write(Upright(b.Bytes()))
+	return err
+}
+
+// pageData is what the templates of a run see.
 type pageData struct {
 	*Run
-	Style  template.CSS
-	Script template.JS
-	Policy string // of content security: this page's own script and nothing else
-
 	Sentence   string // the heading
 	Rest       string
 	Cause      *causeView
@@ -138,28 +141,20 @@ const (
 	uncheckedListed  = 50
 )
 
-// StyleFile is the name of a file beside each page with the page's style: some servers, such as Jenkins, forbid the
-// style in the page itself.
-const StyleFile = rundir.StyleFile
-
-// PageStyle returns the content of [StyleFile].
+// PageStyle returns the content of [rundir.StyleFile], which lies beside each page because some servers, such as
+// Jenkins, forbid the style in the page itself.
 func PageStyle() []byte { return []byte(pageStyle()) }
 
-// WriteHTML writes the report as one page that needs no network: the verdict, its explanation, the time axis, and the
-// tables. Without its script it is complete, and the time axis is a picture.
-func WriteHTML(w io.Writer, r *Run) error {
-	r = r.masked()
+// page has the verdict, its explanation, the time axis, and the tables. Without its script it is complete, and the time
+// axis is a picture.
+func (r *Run) page() (page, error) {
 	operations := histories.Operations(r.History)
-	data := &pageData{
-		Run: r, Style: template.CSS(pageStyle()), Script: template.JS(pageScript()), // both are ours
-		Policy: policy(pageScript()),
-		Faults: r.shownFaults(),
-	}
+	data := &pageData{Run: r, Faults: r.shownFaults()}
 	files := newNodeFiles(r)
 	defer files.close()
 	var err error
 	if data.Timeline, err = timelineOf(r, operations, data.Faults, files); err != nil {
-		return err
+		return page{}, err
 	}
 	if t := data.Timeline; t != nil && len(t.groups) > 0 {
 		data.Groups = viewTables([]checkers.Table{groupsTable(t.groups)})
@@ -172,16 +167,28 @@ func WriteHTML(w io.Writer, r *Run) error {
 	data.explain(files)
 	data.Facts, data.Contents = factsOf(r, len(operations), data), data.contents()
 	data.Faults, data.FaultsCut = limited(data.Faults, faultsListed)
-	var b bytes.Buffer
-	own, err := page().Clone()
-	if err != nil {
-		return err
-	}
-	if err := own.Funcs(template.FuncMap{"wall": r.wall}).Execute(&b, data); err != nil {
-		return err
-	}
-	_, err = w.Write(bytes.Map(upright, b.Bytes()))
-	return err
+	return page{
+		Title:     strings.TrimSuffix(strings.ToUpper(r.Verdict)+": "+r.Name+": "+r.Title, ": "),
+		Script:    template.JS(pageScript()), // The script is our own.
+		View:      data,
+		templates: []string{"report", "pictures", "timeline", "proof", "story"},
+		functions: template.FuncMap{
+			"describe": describeWithRevision,
+			"ink":      inkOf,
+			"textink":  textInkOf,
+			"meaning":  meaning,
+			"methods":  methodsOf,
+			"picture":  safePicture,
+			"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
+			"first":    firstLine,
+			"notation": notationOf,
+			"outcome":  outcome,
+			"returned": returned,
+			"took":     took,
+			"download": download,
+			"wall":     r.wall,
+		},
+	}, nil
 }
 
 // download returns an address that contains a file, so that a link works without scripts and other files.
@@ -201,11 +208,14 @@ func upright(r rune) rune {
 
 // policy allows the page its own style and script and the pages beside it, and nothing else: text of a run could
 // neither run nor load anything, even if it became markup.
-func policy(script string) string {
-	sum := sha256.Sum256([]byte(script))
-	return "default-src 'none'; style-src 'self' file: 'unsafe-inline'; script-src 'sha256-" +
-		base64.StdEncoding.EncodeToString(sum[:]) +
-		"'; frame-src 'self' file:; base-uri 'none'; form-action 'none'"
+func policy(script template.JS) string {
+	ofScript := ""
+	if script != "" {
+		sum := sha256.Sum256([]byte(script))
+		ofScript = "script-src 'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'; frame-src 'self' file:; "
+	}
+	return "default-src 'none'; style-src 'self' file: 'unsafe-inline'; " + ofScript +
+		"base-uri 'none'; form-action 'none'"
 }
 
 // gather sorts the results' evidence into the page's sections.
@@ -275,3 +285,15 @@ func (d *pageData) Source() string {
 
 // LongHeadline reports whether the headline needs smaller letters.
 func (d *pageData) LongHeadline() bool { return utf8.RuneCountInString(d.Sentence) > 120 }
+
+// Style returns the CSS that all pages share.
+func Style() string { return pageFile("report.css") }
+
+// Words returns the functions by which templates format values as the reports do.
+func Words() template.FuncMap {
+	return template.FuncMap{"clock": clock, "count": grouped, "duration": duration, "plural": plural, "sign": sign}
+}
+
+// Upright replaces the characters of a page that turn the direction of the text around them, by which a name could
+// change how its neighbours read.
+func Upright(page []byte) []byte { return bytes.Map(upright, page) }

@@ -90,8 +90,8 @@ func TestAFaultIsUnhealedOnlyUntilALaterTrySucceeds(t *testing.T) {
 		if said := strings.Contains(written(t, WriteHTML, r), "not healed: "); said != (i == 1) {
 			t.Errorf("after the phase %s, the page says that a fault is not healed: %t", phase, said)
 		}
-		if said := strings.Contains(faultsInWords(r), "not shown to be healed"); said != (i <= 1) {
-			t.Errorf("after the phase %s: %s", phase, faultsInWords(r))
+		if said := strings.Contains(r.faultsInWords(), "not shown to be healed"); said != (i <= 1) {
+			t.Errorf("after the phase %s: %s", phase, r.faultsInWords())
 		}
 	}
 }

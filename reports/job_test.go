@@ -78,7 +78,7 @@ func TestANightNamesTheReportOfEachFailure(t *testing.T) {
 	} {
 		n.Job = job
 		var summary, junit strings.Builder
-		if WriteNightSummary(&summary, n) != nil || WriteNightJUnit(&junit, n) != nil {
+		if WriteSummary(&summary, n) != nil || WriteJUnit(&junit, n) != nil {
 			t.Fatal("not written")
 		}
 		wants(t, summary.String(), want...)

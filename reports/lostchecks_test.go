@@ -26,9 +26,9 @@ func TestLostChecksStandBesideTheVerdictOfASearch(t *testing.T) {
 	for _, lost := range [][]string{nil, {"snapshots", "membership"}} {
 		e := &results.Exploration{Verdict: "valid", LostChecks: lost}
 		for name, write := range map[string]func(io.Writer) error{
-			"brief":   func(w io.Writer) error { return WriteSearchBrief(w, e, false) },
-			"full":    func(w io.Writer) error { return (search{e}).writeFullText(w, false) },
-			"summary": of(WriteSearchSummary, e),
+			"brief":   func(w io.Writer) error { return WriteBrief(w, e, false) },
+			"full":    func(w io.Writer) error { return WriteJUnit(w, e) },
+			"summary": of(WriteSummary, e),
 		} {
 			var text strings.Builder
 			err := write(&text)

@@ -68,8 +68,8 @@ func TestNoReportShowsAnObviousSecret(t *testing.T) {
 func TestNoReportOfANightShowsAnObviousSecret(t *testing.T) {
 	night := &results.Night{Status: 3, Tests: []results.NightTest{{Name: "mine", Outcome: results.Failed, Why: "install: login --password swordfish"}}}
 	for name, write := range map[string]func(io.Writer, *results.Night) error{
-		"html": WriteNightHTML, "summary": WriteNightSummary, "junit": WriteNightJUnit, "message": WriteNightMessage,
-		"text": func(w io.Writer, n *results.Night) error { return WriteNightText(w, n, "", false) },
+		"html": WriteHTML, "summary": WriteSummary, "junit": WriteJUnit, "message": WriteMessage,
+		"text": func(w io.Writer, n *results.Night) error { return WriteText(w, n, false) },
 	} {
 		var text strings.Builder
 		if err := write(&text, night); err != nil || strings.Contains(text.String(), "swordfish") {

@@ -88,7 +88,8 @@ func aNight() *results.Night {
 func drawn(t *testing.T, n *results.Night) (page, summary, junit, text string) {
 	t.Helper()
 	var b [4]bytes.Buffer
-	for i, err := range []error{WriteNightHTML(&b[0], n), WriteNightSummary(&b[1], n), WriteNightJUnit(&b[2], n), WriteNightText(&b[3], n, "index.html", false)} {
+	n.Page = "index.html"
+	for i, err := range []error{WriteHTML(&b[0], n), WriteSummary(&b[1], n), WriteJUnit(&b[2], n), WriteText(&b[3], n, false)} {
 		if err != nil {
 			t.Fatal(i, err)
 		}

@@ -18,7 +18,9 @@ type group struct {
 }
 
 func (n night) groups(bugs ...[]results.Bug) []group {
-	return lists.Map(slices.Concat(bugs...), func(bug results.Bug) group { return group{bug, group{Bug: bug}.fields(n.Runs)} })
+	return lists.Map(slices.Concat(bugs...), func(bug results.Bug) group {
+		return group{bug, group{Bug: bug}.fields(n.Runs)}
+	})
 }
 
 // listed returns all that a summary lists, in its order.
@@ -70,10 +72,8 @@ func (g group) What() string {
 func (g group) fields(runs string) []Field {
 	fields := g.causeAndCommit()
 	if g.Failure != nil {
-		if title := g.Failure.ChangedTitle(); title != "" {
-			fields = append(fields, Field{"tonight", title})
-		}
-		if len(g.Failure.Also) > 0 && g.IsOpen() {
+		fields = append(fields, Field{"tonight", g.Failure.ChangedTitle()})
+		if g.IsOpen() {
 			fields = append(fields, Field{"also", strings.Join(g.Failure.Also, "; ")})
 		}
 		fields = append(fields, Field{"history", historyOf(g.Failure)})
@@ -84,17 +84,22 @@ func (g group) fields(runs string) []Field {
 	if len(g.More) > 0 {
 		fields = append(fields, Field{"similar", "also in " + titles(g.More, 5)})
 	}
-	if again := rerunOf(g.First, runs); again != "" && g.IsOpen() {
-		fields = append(fields, Field{"rerun", again})
+	if g.IsOpen() {
+		fields = append(fields, Field{"rerun", rerunOf(g.First, runs)})
 	}
-	return fields
+	return lists.Filter(fields, hasValue)
+}
+
+// lines returns the state, the violation and the fields as plain text.
+func (g group) lines() []string {
+	return append([]string{g.Label() + ": " + oneLine(g.What())}, lists.Map(g.Fields, fieldLine)...)
 }
 
 // causeAndCommit returns what is known of those two. An old failure has had its cause in an earlier summary.
 func (g group) causeAndCommit() []Field {
 	f := g.Failure
 	if f == nil {
-		return lists.Filter([]Field{{"reason", reasonOf(g.First)}}, hasValue)
+		return []Field{{"reason", reasonOf(g.First)}}
 	}
 	var fields []Field
 	if f.IsFresh() {
@@ -104,7 +109,5 @@ func (g group) causeAndCommit() []Field {
 	if f.IsOpen() {
 		fields = append(fields, Field{"commit", f.OriginAt(g.First.Commit)})
 	}
-	return lists.Filter(fields, hasValue)
+	return fields
 }
-
-func hasValue(f Field) bool { return f.Value != "" }

@@ -79,10 +79,12 @@ func (n night) notices() []notice {
 	for _, w := range n.Worse {
 		list = append(list, notice{Text: w.String()})
 	}
-	for _, t := range n.Which(func(t *results.NightTest) bool { return t.Outcome == results.Unknown && t.New() && len(t.Before) > 0 }) {
+	isNewDoubt := func(t *results.NightTest) bool { return t.Outcome == results.Unknown && t.New() && len(t.Before) > 0 }
+	for _, t := range n.Which(isNewDoubt) {
 		list = append(list, notice{Text: fmt.Sprintf("%s is undecided; before: %s.", t.Title(), earlierOutcomes(t))})
 	}
-	if failed := n.Which(func(t *results.NightTest) bool { return t.Outcome == results.Failed && len(t.Failed) > 0 }); len(failed) > 0 {
+	failed := n.Which(func(t *results.NightTest) bool { return t.Outcome == results.Failed && len(t.Failed) > 0 })
+	if len(failed) > 0 {
 		list = append(list, notice{
 			Text: fmt.Sprintf("The harness failed twice in %s, for example %s: %s", plural(len(failed), "test"),
 				failed[0].Title(), short(oneLine(failed[0].What()), 300)),

@@ -4,35 +4,48 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
-	"io"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-var nightPage = sync.OnceValue(func() *template.Template {
-	return template.Must(template.New("night").Funcs(template.FuncMap{
-		"brief": func(s string) string { return short(oneLine(s), 400) }, "duration": duration, "sign": sign, "tone": tone,
-		"upper": strings.ToUpper,
-		"mark":  results.Outcome.Mark, "rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) },
-		"plural": plural,
-		"report": func(r *results.NightRun) string {
-			if r == nil || r.Path == "" {
-				return ""
-			}
-			return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
+func (n night) page() (page, error) {
+	return page{
+		Title: sign(n.Verdict()) + " Nightly run of " + n.Started.UTC().Format(time.DateOnly) + ": " + n.Headline(),
+		Class: "night", View: n, templates: []string{"night"},
+		functions: template.FuncMap{
+			"rate": func(perSec float64) string { return grouped(int(perSec + 0.5)) },
+			"report": func(r *results.NightRun) string {
+				if r == nil || r.Path == "" {
+					return ""
+				}
+				return "../../" + r.Path + "/report.html" // from nightly/<time>/index.html
+			},
+			"search":   func(dir string) string { return "../../" + dir + "/" + rundir.SearchPage },
+			"short":    func(system string, t *results.NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
+			"coverage": coverageOf, "fields": searchFields, "lost": describeLostChecks,
+			"groups": n.groups, "notices": n.notices, "left": n.left,
 		},
-		"search":   func(dir string) string { return "../../" + dir + "/" + rundir.SearchPage },
-		"coverage": coverageOf, "fields": searchFields,
-		"short": func(system string, t *results.NightTest) string { return strings.TrimPrefix(t.Title(), system+"-") },
-	}).Parse(pageFile("night.html.tmpl")))
-})
+	}, nil
+}
+
+// Facts returns the details of the page.
+func (n night) Facts() []Field {
+	return []Field{
+		{"started", n.Started.UTC().Format("2006-01-02 15:04 UTC")}, {"duration", duration(n.Spent.Round(time.Second))},
+		{"tests", grouped(n.Ran()) + " of " + grouped(len(n.Tests))}, {"concurrent runs", fmt.Sprint(n.Parallel)},
+		{"machine", n.Machine}, {"Capsize", n.Capsize},
+	}
+}
+
+// Harness returns the tests in which the harness has failed.
+func (n night) Harness() []*results.NightTest {
+	return n.Which(func(t *results.NightTest) bool { return len(t.Failed) > 0 })
+}
 
 // tone returns the class of an outcome in the page's style.
 func tone(o any) string {
@@ -90,7 +103,8 @@ func (s system) Open() bool {
 	})
 }
 
-func (n night) systems() []system {
+// Systems groups the tests by their systems.
+func (n night) Systems() []system {
 	var list []system
 	for _, t := range n.Which(func(*results.NightTest) bool { return true }) {
 		i := slices.IndexFunc(list, func(s system) bool { return s.Name == t.System })
@@ -105,54 +119,3 @@ func (n night) systems() []system {
 	slices.SortFunc(list, func(a, b system) int { return cmp.Compare(a.Name, b.Name) })
 	return list
 }
-
-// WriteNightHTML writes a nightly run as one page that needs no network. The page is in a directory of its own below
-// nightly/ in the store, and links to the reports of the runs there.
-func WriteNightHTML(w io.Writer, record *results.Night) error {
-	n := night{mask.Record(record)}
-	data := struct {
-		*results.Night
-		Style    template.CSS
-		Title    string
-		Facts    []Field
-		First    []group
-		Rest     []group
-		Closed   []group
-		Searches []*results.NightTest
-		Active   []string
-		Lost     string
-		Origin   string
-		Notices  []notice
-		Left     string
-		Systems  []system
-		Harness  []*results.NightTest
-		Finished bool
-	}{
-		// the style is ours
-		Night: n.Night, Style: template.CSS(pageStyle()), Title: n.Headline(), Notices: n.notices(), Left: n.left(),
-		Systems: n.systems(), Finished: !n.Ended.IsZero(), Searches: n.Searched(), Origin: n.origin(),
-		Active: n.Activities(), Lost: describeLostChecks(n.LostChecks()),
-		Harness: n.Which(func(t *results.NightTest) bool { return len(t.Failed) > 0 }),
-		Facts: []Field{
-			{"started", n.Started.UTC().Format("2006-01-02 15:04 UTC")}, {"duration", duration(n.Spent.Round(time.Second))},
-			{
-				"tests", fmt.Sprintf("%s of %s", grouped(n.Ran()), grouped(len(n.Tests))),
-			}, {"concurrent runs", fmt.Sprint(n.Parallel)},
-			{"machine", n.Machine}, {"Capsize", n.Capsize},
-		},
-	}
-	data.First = n.groups(n.OpenBugs(), n.SuspectedBugs())
-	data.Closed = n.groups(n.ClosedBugs())
-	if len(data.First) > maxFirst {
-		data.First, data.Rest = data.First[:maxFirst], data.First[maxFirst:]
-	}
-	var b strings.Builder
-	if err := nightPage().Execute(&b, data); err != nil {
-		return err
-	}
-	_, err := io.WriteString(w, strings.Map(upright, b.String()))
-	return err
-}
-
-// maxFirst is the number of groups of failures that the page shows unfolded.
-const maxFirst = 5

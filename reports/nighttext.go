@@ -3,13 +3,11 @@ package reports
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"path"
+	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -63,39 +61,33 @@ func describeTest(t *results.NightTest) string {
 	return strings.Join(parts, "; ")
 }
 
-// WriteNightText writes the result of a nightly run for a terminal: the failures, the most important first, and the
-// verdict at the end, where a reader looks.
-func WriteNightText(w io.Writer, record *results.Night, page string, colour bool) error {
-	n := night{mask.Record(record)}
-	t := &terminal{colour: colour}
+// text writes the failures, the most important first, and the verdict at the end.
+func (n night) text(t *terminal) {
 	for _, g := range n.listed() {
-		label := t.paint(colourOf(g.Tone()), g.Label())
-		t.line("\n  %s  %s  %s", label, printable(g.First.Title()), printable(oneLine(g.What())))
-		for _, field := range g.Fields {
-			t.item(field.Key, field.Value)
-		}
+		t.line("\n  %s  %s  %s", t.paint(colourOf(g.Tone()), g.Label()), g.First.Title(), g.What())
+		t.items(g.Fields)
 	}
 	t.line("")
 	for _, search := range n.Searched() {
 		t.item("tested", search.Title()+": "+coverageOf(search))
-		for _, field := range concernsOf(search) {
-			t.item(field.Key, field.Value)
-		}
+		t.items(concernsOf(search))
 	}
-	for _, notice := range n.notices() {
-		t.item("note", notice.String())
-	}
-	if left := n.left(); left != "" {
-		t.item("skipped", left)
-	}
-	if n.Compared != "" {
-		t.item("note", n.Compared)
-	}
-	t.line("\n%s  %s\n", t.paint(colourOf(n.Verdict()), strings.ToUpper(n.Verdict())), n.Headline())
+	t.items(fieldsFor("note", lists.Map(n.notices(), notice.String)))
+	t.item("skipped", n.left())
+	t.item("note", n.Compared)
+	t.line("")
+	t.verdict(n.Verdict(), n.Headline())
+	t.line("")
 	t.item("seed", fmt.Sprint(n.Seed))
-	t.item("report", page)
-	_, err := io.WriteString(w, t.String())
-	return err
+	t.item("report", cmp.Or(n.Page, "none"))
+}
+
+func (n night) brief() (verdict, headline string, fields []Field) {
+	for _, g := range n.groups(n.OpenBugs()) {
+		fields = append(fields, Field{"failure", g.First.Title() + ": " + oneLine(g.What())})
+	}
+	fields = append(fields, fieldsFor("note", lists.Map(n.Orphans, oneLine))...)
+	return n.Verdict(), n.Headline(), append(fields, seedField(n.Seed), Field{"report", n.Page}, Field{"rerun", n.Command})
 }
 
 func titles(tests []*results.NightTest, most int) string {
@@ -106,114 +98,117 @@ func titles(tests []*results.NightTest, most int) string {
 	return strings.Join(names, ", ")
 }
 
-// markdownLink links to an issue. It is from the matrix, and so trusted.
-func markdownLink(to string) string {
-	switch {
-	case to == "":
-		return ""
-	case words.IsPlainLink(to):
-		return " <" + to + ">"
-	default:
-		return " " + markdown(to, 200)
-	}
-}
-
-// maxSummary is the number of failures in the Markdown summary: a job's page is limited to a megabyte.
+// maxSummary is the number of bugs and of searches in a summary, because the page of a job is limited to a megabyte.
 const maxSummary = 20
 
-// WriteNightSummary writes a short Markdown text for a job's page.
-func WriteNightSummary(w io.Writer, record *results.Night) error {
-	n := night{mask.Record(record)}
-	var b strings.Builder
-	fmt.Fprintf(&b, "## %s %s\n\n", sign(n.Verdict()), markdown(n.Headline(), 300))
-	fmt.Fprintf(&b, "Night of %s.\n\n", markdown(n.origin(), 100))
-	groups := n.listed()
-	for _, g := range groups[:min(maxSummary, len(groups))] {
-		n.writeGroup(&b, g)
+func (n night) summary(m *markdownText) {
+	m.printf("## %s %s\n\nNight of %s.\n\n", sign(n.Verdict()), n.Headline(), n.Origin())
+	groups, more := limited(n.listed(), maxSummary)
+	for _, g := range groups {
+		m.printf("**%s: %s** (%s)\n\n", capitalized(g.Label()), g.What(), g.First.Title())
+		m.list(g.Fields, maxMarkdown)
+		if job, file := n.reportOf(g.First); file != "" && g.IsOpen() {
+			m.printf("- report: %s\n", whereInMarkdown(job, file))
+		}
+		m.printf("\n")
 	}
-	if more := len(groups) - maxSummary; more > 0 {
-		fmt.Fprintf(&b, "%s of failures: see index.html.\n\n", plural(more, "more group"))
+	if more > 0 {
+		m.printf("%s of failures: see index.html.\n\n", plural(more, "more group"))
 	}
 	for _, activity := range n.Activities() {
-		fmt.Fprintf(&b, "- Last step of %s\n", markdown(activity, 500))
+		m.printf("- Last step of %s\n", activity)
 	}
-	for _, notice := range n.notices() {
-		fmt.Fprintf(&b, "- %s%s\n", markdown(notice.Text, 500), markdownLink(notice.Link))
+	for _, notice := range append(n.notices(), notice{Text: n.left()}, notice{Text: n.Compared}) {
+		if notice.Link != "" {
+			m.printf("- %s %s\n", notice.Text, markdownLink(notice.Link))
+		} else if notice.Text != "" {
+			m.printf("- %s\n", notice.Text)
+		}
 	}
-	if left := n.left(); left != "" {
-		fmt.Fprintf(&b, "- %s\n", markdown(left, 200))
+	searches, _ := limited(n.Searched(), maxSummary)
+	for _, t := range searches {
+		n.summarizeSearches(m, t)
 	}
-	if n.Compared != "" {
-		fmt.Fprintf(&b, "- %s\n", markdown(n.Compared, 500))
-	}
-	searches := n.Searched()
-	for _, t := range searches[:min(maxSummary, len(searches))] {
-		n.writeSearches(&b, t)
-	}
-	fmt.Fprintf(&b, "\nSeed %d.%s Reproduce: %s\n", n.Seed, reportSentence(n.Job, "index.html"), codeSpan(n.Command))
-	_, err := io.WriteString(w, b.String())
-	return err
+	m.printf("\nSeed %d.", n.Seed)
+	m.report(n.Job, "index.html")
+	m.printf(" Reproduce: %s\n", codeSpan(n.Command))
 }
 
-// writeSearches writes what the searches of a test have covered together, and then the summary of each.
-func (n night) writeSearches(b *strings.Builder, t *results.NightTest) {
-	pageOf := func(dir string) string {
+// summarizeSearches writes what the searches of a test have covered together, and then the summary of each.
+func (n night) summarizeSearches(m *markdownText, t *results.NightTest) {
+	pageOf := func(dir string) markup {
 		if dir == "" {
 			return ""
 		}
 		return " Page: " + whereInMarkdown(n.Job.Beside("../../"+dir), path.Join(n.Runs, dir, rundir.SearchPage))
 	}
-	fmt.Fprintf(b, "\n**Search %s:** %s.", markdown(t.Title(), 120), markdown(coverageOf(t), 1000))
+	m.printf("\n**Search %s:** %s.", t.Title(), coverageOf(t))
 	if len(t.Searches) == 0 {
-		b.WriteString(pageOf(t.Search))
+		m.printf("%s", pageOf(t.Search))
 	}
-	b.WriteString("\n")
+	m.printf("\n")
 	for _, s := range t.Searches {
-		fmt.Fprintf(b, "\n%s **%s**%s\n", sign(s.Verdict), markdown(s.Headline, 1000), pageOf(s.Dir))
-		writeSearchSummary(s, b)
+		m.printf("\n%s **%s**%s\n", sign(s.Verdict), s.Headline, pageOf(s.Dir))
+		m.search(s)
 	}
 }
 
-// writeGroup writes a bug as a paragraph of Markdown with a list.
-func (n night) writeGroup(b *strings.Builder, g group) {
-	fmt.Fprintf(b, "**%s: %s** (%s)\n\n", words.Capitalized(g.Label()), markdown(g.What(), 500),
-		markdown(g.First.Title(), 120))
-	for _, field := range g.Fields {
-		value := markdown(field.Value, 600)
-		if field.Key == "rerun" {
-			value = codeSpan(field.Value)
+// annotations has one for each open bug, the most important first, because GitHub shows ten for each step.
+func (n night) annotations() []annotation {
+	return lists.Map(n.groups(n.OpenBugs()), func(g group) annotation {
+		return annotation{"error", g.First.Title(), g.lines()}
+	})
+}
+
+func (n night) message() []string {
+	lines := []string{sign(n.Verdict()) + " " + n.Headline()}
+	groups, more := limited(n.listed(), 5)
+	for _, g := range groups {
+		lines = append(lines, "• "+g.First.Title()+", "+g.Label()+": "+chatText(g.What()))
+		if g.Failure != nil && g.IsNew() {
+			lines = append(lines, chatFields(g.causeAndCommit())...)
+			lines = append(lines, "Reproduce: "+rerunOf(g.First, n.Runs))
 		}
-		fmt.Fprintf(b, "- %s: %s\n", field.Key, value)
 	}
-	if job, file := n.reportOf(g.First); file != "" && g.IsOpen() {
-		fmt.Fprintf(b, "- report: %s\n", whereInMarkdown(job, file))
+	if more > 0 {
+		lines = append(lines, "and "+plural(more, "more group")+" of failures")
 	}
-	b.WriteString("\n")
+	for _, notice := range n.uncompared() {
+		lines = append(lines, chatText(notice.Text))
+	}
+	if to := n.Job.File("index.html"); to != "" {
+		lines = append(lines, "Report: "+to)
+	}
+	return lines
 }
 
 // coverageOf says what the search of a test has covered. The record of an earlier release has only its outcome.
 func coverageOf(t *results.NightTest) string { return cmp.Or(t.Tested, t.Word()) }
 
-// WriteNightJUnit writes a suite for each system with a case for each test, in the format of [WriteJUnit]. Failed tests
-// are failures; unknown, and a failure of the harness, are errors; quarantined tests, and those that did not run, are
-// skipped.
-func WriteNightJUnit(w io.Writer, record *results.Night) error {
-	n := night{mask.Record(record)}
-	var suites []testsuite
-	for i, system := range n.systems() {
-		suite := newSuite(system.Name, n.Started, append([]property{
-			{"seed", fmt.Sprint(n.Seed)}, {"again", n.Command}, {"capsize", n.Capsize},
-		}, jobProperties(n.Job, "index.html")...))
-		suite.ID = i
-		var took time.Duration
-		for _, t := range system.Tests {
+// suites has one for each system, with a case for each test. Failed tests are failures; unknown, and a failure of the
+// harness, are errors; quarantined tests, and those that did not run, are skipped.
+func (n night) suites() []testsuite {
+	return lists.Map(n.Systems(), func(s system) testsuite {
+		properties := []property{{"seed", fmt.Sprint(n.Seed)}, {"again", n.Command}, {"capsize", n.Capsize}}
+		suite := newSuite(s.Name, n.Started, n.Job, "index.html", properties)
+		for _, t := range s.Tests {
 			suite.addTest(n, t)
-			took += t.Took
 		}
-		suite.Time = xmlSeconds(took)
-		suites = append(suites, suite)
+		return suite
+	})
+}
+
+// troubleOf describes the open failures of a test, the new ones first.
+func (n night) troubleOf(t *results.NightTest) *trouble {
+	alone := results.Night{Tests: []results.NightTest{*t}}
+	var text []string
+	for _, g := range n.groups(alone.OpenBugs()) {
+		text = append(text, g.lines()...)
+		if job, file := n.reportOf(g.First); file != "" {
+			text = append(text, "report: "+whereIn(job, file))
+		}
 	}
-	return writeSuites(w, suites)
+	return newTrouble(text[0], string(results.Invalid), text...)
 }
 
 func (s *testsuite) addTest(n night, t *results.NightTest) {
@@ -222,14 +217,14 @@ func (s *testsuite) addTest(n night, t *results.NightTest) {
 		"rerun: "+rerunOf(t, n.Runs))
 	var c testcase
 	if job, file := n.reportOf(t); file != "" {
-		what.Text += xmlText("\n\nreport: " + whereIn(job, file))
+		what.Text += "\n\nreport: " + whereIn(job, file)
 	}
 	switch {
 	case t.Outcome == results.NotRun && !t.Red():
 		c.Skipped = &skipped{Message: "not run"}
 	case t.Quarantined():
-		c.Skipped = &skipped{Message: xmlText(
-			fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen))}
+		why := fmt.Sprintf("quarantined until %s (%s), %s: %s", t.Quarantine.Until, t.Quarantine.Issue, t.Outcome, seen)
+		c.Skipped = &skipped{Message: why}
 	case t.HasOpenFailure():
 		c.Failure = n.troubleOf(t)
 	case t.HasFailed():
@@ -242,27 +237,28 @@ func (s *testsuite) addTest(n night, t *results.NightTest) {
 	s.add(t.Title(), t.Took, c)
 }
 
-// troubleOf describes the open failures of a test, the new ones first.
-func (n night) troubleOf(t *results.NightTest) *trouble {
-	alone := results.Night{Tests: []results.NightTest{*t}}
-	var text []string
-	for _, g := range n.groups(alone.OpenBugs()) {
-		text = append(text, g.Label()+": "+oneLine(g.What()))
-		text = append(text, lists.Map(g.Fields, fieldLine)...)
-		if job, file := n.reportOf(g.First); file != "" {
-			text = append(text, "report: "+whereIn(job, file))
-		}
-	}
-	return newTrouble(text[0], string(results.Invalid), text...)
-}
-
-func fieldLine(f Field) string { return f.Key + ": " + f.Value }
-
-// origin says when the night ran, and at which commit if all its tests have the same one.
-func (n night) origin() string {
+// Origin says when the night ran, and at which commit if all its tests have the same one.
+func (n night) Origin() string {
 	commits := lists.Union(lists.Map(n.Tests, func(t results.NightTest) string { return t.Commit }), nil)
 	if len(commits) != 1 || commits[0] == "" {
 		return dateAndCommit(n.Started, n.Job.Commit)
 	}
 	return dateAndCommit(n.Started, commits[0])
+}
+
+// concernsOf returns the fields of a night's searches that a terminal has room for, each only once. It leaves out those
+// that only count what has happened, and the long lists of rules.
+func concernsOf(t *results.NightTest) (fields []Field) {
+	statistics := []string{
+		"tests", "rules", "stages", "system", "clients", "faults", "events", "states", "preload", "code", "seed", "failure",
+		"add", "not reached", "not tried",
+	}
+	for _, s := range t.Searches {
+		for _, field := range searchFields(s) {
+			if !slices.Contains(statistics, field.Key) && !slices.Contains(fields, field) {
+				fields = append(fields, field)
+			}
+		}
+	}
+	return fields
 }

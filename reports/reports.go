@@ -1,9 +1,12 @@
-// Package reports writes the reports of a finished run: an HTML page, a text for the terminal, JUnit XML, Markdown,
-// annotations, pictures. It shows the history and the results of the checkers, and decides nothing.
+// Package reports presents the result of a run, a search, a night or a comparison, and decides nothing. A program that
+// has its own checker needs only [RegisterSection].
+//
+// Each kind of result is a document, which says what its reports contain. Each format has one writer for all kinds:
+// [WriteText], [WriteBrief], [WriteSummary], [WriteJUnit], [WriteAnnotations], [WriteMessage] and [WriteHTML].
 //
 // The names, values, errors and log lines of a run are untrusted: they come from a system that is being broken on
-// purpose. No writer lets them become markup, script, a link or a control sequence of a terminal. Every writer masks
-// what is obviously secret.
+// purpose. No writer lets them become markup, script, a link or a control sequence of a terminal. What is obviously
+// secret is masked before a result becomes a document.
 package reports
 
 import (
@@ -18,7 +21,8 @@ import (
 type Run struct {
 	results.Run
 
-	mask *mask.Mask // for the lines of those files; nil until the run is masked
+	// mask hides the secrets in the lines of the logs and the traces. It is nil until the run is masked.
+	mask *mask.Mask
 	// happened is the timeline of the masked history; nil until the run is masked.
 	happened *timeline.Timeline
 }

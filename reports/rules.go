@@ -54,32 +54,32 @@ func (t *terminal) checklist(c results.Checklist) {
 			t.line("  %s  %-24s  %s", label, r.Name, t.paint(dim, r.Section))
 			shared := i+1 < len(topic) && topic[i+1].Why == r.Why && r.Report == ""
 			if r.Why != "" && !shared {
-				t.line("      %s", shortOutsidePasted(printable(oneLine(r.Why)), 300))
+				t.line("      %s", shortOutsidePasted(oneLine(r.Why), 300))
 			}
 			if r.Why == "" {
 				for _, observed := range r.Evidence[:min(len(r.Evidence), maxEvidenceLines)] {
-					t.line("      %s", t.paint(dim, short(printable(oneLine(observed)), 140)))
+					t.line("      %s", t.paint(dim, short(oneLine(observed), 140)))
 				}
 			}
 			if r.Report != "" {
-				t.line("      %s", printable(r.Report))
+				t.line("      %s", verbatim(r.Report))
 			}
 		}
 	}
 }
 
-// writeChecklist writes the checklist as a table that a reader can unfold.
-func writeChecklist(c results.Checklist, b *strings.Builder) {
+// checklist writes the rules as a table that a reader can unfold.
+func (m *markdownText) checklist(c results.Checklist) {
 	if len(c) == 0 {
 		return
 	}
-	fmt.Fprintf(b, "<details><summary>%s</summary>\n\n| result | rule | reason or evidence |\n|---|---|---|\n", c)
+	m.printf("<details><summary>%s</summary>\n\n", c)
+	m.table("result", "rule", "reason or evidence")
 	for _, r := range c {
 		grounds := groundsOf(r)
-		text := strings.Join(grounds[:min(len(grounds), maxEvidenceLines)], "; ")
-		fmt.Fprintf(b, "| %s | %s | %s |\n", markdown(ruleLabel(r), 100), markdown(r.Name, 100), markdown(text, 400))
+		m.row(ruleLabel(r), r.Name, safeLine(strings.Join(grounds[:min(len(grounds), maxEvidenceLines)], "; "), 400))
 	}
-	b.WriteString("\n</details>\n\n")
+	m.printf("\n</details>\n\n")
 }
 
 // addRules adds a case for each rule. The case of the whole search says whether too few were reached.
@@ -88,7 +88,7 @@ func (s *testsuite) addRules(e search) {
 		var c testcase
 		switch r.Result {
 		case results.RuleHeld:
-			c.Out = xmlText(fmt.Sprintf("%s: %s.\n%s", r.Observed, r.Situation, strings.Join(groundsOf(r), "\n")))
+			c.Out = fmt.Sprintf("%s: %s.\n%s", r.Observed, r.Situation, strings.Join(groundsOf(r), "\n"))
 		case results.RuleViolated:
 			text := []string{fmt.Sprintf("%s (%s).", r.Statement, r.Section), r.Why}
 			if r.Report != "" {
@@ -96,7 +96,7 @@ func (s *testsuite) addRules(e search) {
 			}
 			c.Failure = newTrouble(r.Why, e.Verdict, text...)
 		case results.RuleNotReached, results.RuleNotApplicable:
-			why := xmlText(resultInWords(r.Result) + ": " + oneLine(r.Why))
+			why := resultInWords(r.Result) + ": " + oneLine(r.Why)
 			c.Skipped = &skipped{Message: why, Text: why}
 		}
 		s.add("rule "+r.Name, r.Took, c)

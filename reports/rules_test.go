@@ -15,14 +15,14 @@ func TestEveryFormatHasTheChecklist(t *testing.T) {
 		{Name: "third", Topic: "snapshots", Result: results.RuleNotReached, Why: "too slow"},
 		{Name: "fourth", Topic: "snapshots", Result: results.RuleNotApplicable, Why: "it needs `data`"},
 	}}
-	text := func(w io.Writer) error { return WriteSearchText(w, e, false) }
+	text := func(w io.Writer) error { return WriteText(w, e, false) }
 	for _, c := range []struct {
 		write func(io.Writer) error
 		want  []string
 	}{
 		{text, []string{"Reads\n  ✓ held", "paper 8", "✗ violated", "Stale <read>", "too slow", "– not applicable"}},
-		{of(WriteSearchHTML, e), []string{"<li>n1 leads", "Stale &lt;read&gt;", `"../../a/b/report.html"`, "<code>data</code>"}},
-		{of(WriteSearchJUnit, e), []string{`name="rule first"`, `failures="1"`, `skipped="2"`, "not reached: too slow"}},
+		{of(WriteHTML, e), []string{"<li>n1 leads", "Stale &lt;read&gt;", `"../../a/b/report.html"`, "<code>data</code>"}},
+		{of(WriteJUnit, e), []string{`name="rule first"`, `failures="1"`, `skipped="2"`, "not reached: too slow"}},
 	} {
 		var out strings.Builder
 		if err := c.write(&out); err != nil {
@@ -42,15 +42,15 @@ func TestEveryFormatTellsConfirmedRulesFromOthers(t *testing.T) {
 		{Name: "second", Topic: "reads", Result: results.RuleHeld, Observed: results.SituationUnobserved, Why: "a trace would show it"},
 		{Name: "third", Topic: "reads", Result: results.RuleNotReached, Observed: results.SituationAbsent, Why: "n1 has too few"},
 	}}
-	text := func(w io.Writer) error { return WriteSearchText(w, e, false) }
+	text := func(w io.Writer) error { return WriteText(w, e, false) }
 	for name, c := range map[string]struct {
 		write func(io.Writer) error
 		want  []string
 	}{
 		"text":    {text, []string{"✓ held", "n1 has <k1>", "~ unconfirmed"}},
-		"page":    {of(WriteSearchHTML, e), []string{"✓ held", "n1 has &lt;k1&gt;", "~ unconfirmed"}},
-		"summary": {of(WriteSearchSummary, e), []string{"2 held (1 unconfirmed)", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
-		"junit":   {of(WriteSearchJUnit, e), []string{"<system-out>confirmed: ", "<system-out>unobserved: ", `skipped="1"`}},
+		"page":    {of(WriteHTML, e), []string{"✓ held", "n1 has &lt;k1&gt;", "~ unconfirmed"}},
+		"summary": {of(WriteSummary, e), []string{"2 held (1 unconfirmed)", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
+		"junit":   {of(WriteJUnit, e), []string{"<system-out>confirmed: ", "<system-out>unobserved: ", `skipped="1"`}},
 	} {
 		var out strings.Builder
 		if err := c.write(&out); err != nil {
@@ -77,7 +77,7 @@ func TestThePageOfASearchBeginsWithItsCommitAndCauseAndFoldsUntriedRules(t *test
 		Rules: results.Checklist{{Name: "played", Result: results.RuleHeld}, {Name: "waiting", Result: results.RuleNotReached, NotTried: true}},
 	}
 	var page strings.Builder
-	if err := WriteSearchHTML(&page, e); err != nil {
+	if err := WriteHTML(&page, e); err != nil {
 		t.Fatal(err)
 	}
 	rest := page.String()

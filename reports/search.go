@@ -2,10 +2,10 @@ package reports
 
 import (
 	"fmt"
-	"io"
+	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
@@ -13,59 +13,24 @@ import (
 // search presents the record of a search, which has been masked.
 type search struct{ *results.Exploration }
 
-// detailsOf returns how a failure was found and shrunk.
-func detailsOf(f results.Failure) []Field {
-	var fields []Field
-	if f.Changed != "" {
-		fields = append(fields, Field{"changed", f.Changed})
+// text gives a search that has passed only one screen, because its page has the rest.
+func (e search) text(t *terminal) {
+	if e.Verdict == string(results.Valid) && !e.OnlyRules {
+		t.WriteString(e.screen(t.colour))
+	} else {
+		e.fullText(t)
 	}
-	fields = append(fields, Field{"found", f.Found()})
-	if f.Shrunk != "" && f.Shrunk != f.Before && f.Rule == "" {
-		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
-	}
-	if f.Repeated != "" {
-		fields = append(fields, Field{"again", f.Repeated})
-	}
-	if f.Release != "" {
-		fields = append(fields, Field{"release", f.Release})
-	}
-	if f.Real != "" {
-		fields = append(fields, Field{"real", f.Real})
-	}
-	if f.Debug != "" {
-		fields = append(fields, Field{"debug", f.Debug})
-	} else if f.Real != "" || f.Run != nil && f.Run.Virtual {
-		fields = append(fields, Field{"debug", f.Command + " --debug"})
-	}
-	return fields
 }
 
-// WriteSearchText writes the result for a terminal, what matters most last. A search that has passed gets only one screen,
-// because its page has the rest.
-func WriteSearchText(w io.Writer, record *results.Exploration, colour bool) error {
-	e := search{mask.Record(record)}
-	if e.Verdict != string(results.Valid) || e.OnlyRules {
-		return e.writeFullText(w, colour)
-	}
-	_, err := io.WriteString(w, e.screen(colour))
-	return err
-}
-
-func (e search) writeFullText(w io.Writer, colour bool) error {
-	t := &terminal{colour: colour}
-	items := func(fields []Field) {
-		for _, field := range fields {
-			t.item(field.Key, field.Value)
-		}
-	}
+func (e search) fullText(t *terminal) {
 	if e.OnlyRules {
 		t.checklist(e.Rules)
 	}
 	t.line("")
-	items(e.Covered())
-	t.line("\n%s  %s", t.paint(colourOf(e.Verdict), strings.ToUpper(e.Verdict)), printable(e.Headline))
-	t.lostChecks(e)
-	t.changed(e.Coverage.Changed)
+	t.items(e.Covered())
+	t.line("")
+	t.verdict(e.Verdict, e.Headline)
+	t.items(e.qualifications())
 	if len(e.Warnings) > 0 {
 		t.line("")
 		t.warnings(e.Warnings)
@@ -77,65 +42,95 @@ func (e search) writeFullText(w io.Writer, colour bool) error {
 		t.line("")
 	}
 	// A search that has found a failure has not tried to reach the other rules.
-	missesRules := e.Rules.Count(results.RuleNotReached) > 0 && (e.OnlyRules || len(e.Failures) == 0)
-	t.troubleshooting(isUndecided(e.Verdict) || missesRules)
+	t.troubleshooting(e.Verdict, e.Rules.Count(results.RuleNotReached) > 0 && (e.OnlyRules || len(e.Failures) == 0))
 	t.item("page", e.Page())
-	_, err := io.WriteString(w, t.String())
-	return err
 }
 
-// WriteSearchSummary writes the result in Markdown, with the summary of each failure's run.
-func WriteSearchSummary(w io.Writer, record *results.Exploration) error {
-	e := search{mask.Record(record)}
-	var b strings.Builder
-	writeHeading(&b, e.Verdict, e.Name, e.Headline)
-	writeSearchSummary(e.Summary(), &b)
-	fmt.Fprintf(&b, "\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
-	writeChecklist(e.Rules, &b)
-	for _, f := range e.Failures {
-		if err := WriteSummary(&b, RunOf(f.Run)); err != nil {
-			return err
-		}
-		b.WriteString("\n")
-		writeList(&b, detailsOf(f), 1000)
-		b.WriteString("\n")
+// qualifications returns what a terminal always shows below the verdict: the lost checks and the changed lines.
+func (e search) qualifications() []Field {
+	fields := []Field{{"lost", oneLine(describeLostChecks(e.LostChecks))}}
+	if c := e.Coverage.Changed; isNotable(c) {
+		lines := append([]string{changedSummary(c)}, lists.Map(changedFields(c, maxPlacesInTerminal), fieldLine)...)
+		fields = append(fields, Field{"changed", lists.Join(lines, "\n", oneLine)})
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return fields
 }
 
-// WriteSearchAnnotations writes a workflow command of GitHub Actions for each failure, or for another result than valid.
-func WriteSearchAnnotations(w io.Writer, record *results.Exploration) error {
-	e := search{mask.Record(record)}
-	var b annotations
-	for _, f := range e.Failures {
-		b.add("error", e.Name+": "+f.Title, f.Headline, "rerun: "+f.Command)
+// detailsOf returns how a failure was found and shrunk.
+func detailsOf(f results.Failure) []Field {
+	fields := []Field{{"changed", f.Changed}, {"found", f.Found()}}
+	if f.Shrunk != "" && f.Shrunk != f.Before && f.Rule == "" {
+		fields = append(fields, Field{"before", f.Before}, Field{"after", f.Shrunk})
 	}
+	if f.Debug == "" && (f.Real != "" || f.Run != nil && f.Run.Virtual) {
+		f.Debug = f.Command + " --debug"
+	}
+	return append(fields, []Field{{"again", f.Repeated}, {"release", f.Release}, {"real", f.Real}, {"debug", f.Debug}}...)
+}
+
+func (e search) brief() (verdict, headline string, fields []Field) {
+	fields = e.qualifications()
+	for _, f := range e.Failures {
+		fields = append(fields, Field{"failure", oneLine(f.Title)}, Field{"release", f.Release}, Field{"rerun", f.Command})
+	}
+	return e.Verdict, e.Headline, append(fields, seedField(e.Seed), Field{"page", e.Page()})
+}
+
+// summary includes the summary of each failure's run.
+func (e search) summary(m *markdownText) {
+	m.heading(e.Verdict, e.Name, e.Headline)
+	m.search(e.Summary())
+	m.printf("\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
+	m.checklist(e.Rules)
+	for _, f := range e.Failures {
+		documentOf(RunOf(f.Run)).summary(m)
+		m.printf("\n")
+		m.list(detailsOf(f), maxMarkdown)
+		m.printf("\n")
+	}
+}
+
+// search writes the summary of a search without its verdict and its headline.
+func (m *markdownText) search(s results.SearchSummary) {
+	m.paragraphs("**Lost checks:** %s", describeLostChecks(s.LostChecks))
+	if isNotable(s.Changed) {
+		m.printf("\n**Changed code:** %s\n\n", changedSummary(s.Changed))
+		m.list(changedFields(s.Changed, maxPlacesInSummary), 10*maxMarkdown)
+		// Without the rule, this list and the next one would be shown as one.
+		m.printf("\n---\n")
+	}
+	m.paragraphs("**Warning:** %s", s.Warnings...)
+	m.printf("\n")
+	for i, title := range s.Failures {
+		m.printf("%d. **%s**\n", i+1, title)
+	}
+	m.printf("\n")
+	m.list(itemsOf(s), 3*maxMarkdown)
+}
+
+// annotations has one for each failure, or for another result than valid.
+func (e search) annotations() []annotation {
 	if len(e.Failures) == 0 && e.Status != 0 {
-		b.add("error", e.Name, e.Headline)
+		return []annotation{{"error", e.Name, []string{e.Headline}}}
 	}
-	_, err := io.WriteString(w, b.String())
-	return err
+	return lists.Map(e.Failures, func(f results.Failure) annotation {
+		return annotation{"error", e.Name + ": " + f.Title, []string{f.Headline, "rerun: " + f.Command}}
+	})
 }
 
-// WriteSearchJUnit writes one test suite. It has a case for the search as a whole, and one for each kind of failure, whose
-// name is the same in every search.
-func WriteSearchJUnit(w io.Writer, record *results.Exploration) error {
-	e := search{mask.Record(record)}
-	var text strings.Builder
-	if err := e.writeFullText(&text, false); err != nil {
-		return err
-	}
+// suites has a case for the search as a whole, for each kind of failure, and for each rule.
+func (e search) suites() []testsuite {
 	properties := []property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}}
-	suite := newSuite(e.Name, e.Started, append(properties, jobProperties(e.Job, rundir.SearchPage)...))
-	suite.Time = xmlSeconds(e.Spent)
-	suite.Out = xmlText(text.String())
+	suite := newSuite(e.Name, e.Started, e.Job, rundir.SearchPage, properties)
+	out := new(terminal)
+	e.fullText(out)
+	suite.Out = out.String()
 	var whole testcase
 	switch {
 	case len(e.Failures) > 0:
-		whole.Failure = newTrouble(e.Headline, e.Verdict, text.String())
+		whole.Failure = newTrouble(e.Headline, e.Verdict, suite.Out)
 	case e.Status != 0:
-		whole.Error = newTrouble(e.Headline, e.Verdict, text.String())
+		whole.Error = newTrouble(e.Headline, e.Verdict, suite.Out)
 	}
 	suite.add("explore", e.Spent, whole)
 	for i, f := range e.Failures {
@@ -143,5 +138,39 @@ func WriteSearchJUnit(w io.Writer, record *results.Exploration) error {
 		suite.add(e.caseName(i), f.After, testcase{Failure: what})
 	}
 	suite.addRules(e)
-	return writeSuites(w, []testsuite{suite})
+	suite.took = e.Spent // The other cases are parts of the first.
+	return []testsuite{suite}
+}
+
+// message describes the first failure, if there is one.
+func (e search) message() []string {
+	run := &results.Run{Verdict: e.Verdict, Name: e.Name, Headline: e.Headline}
+	if len(e.Failures) > 0 {
+		run = e.Failures[0].Run
+	}
+	return testedDocumentOf(RunOf(run)).message()
+}
+
+// describeLostChecks returns the line that names the checks without hooks, or "" if there are none. The notes of the
+// search have the reasons.
+func describeLostChecks(lost []string) string {
+	if len(lost) == 0 {
+		return ""
+	}
+	return "the library hooks for " + lists.And(lost) + " do not fit this source"
+}
+
+func itemsOf(s results.SearchSummary) []Field {
+	return lists.Map(s.Items, func(item results.SummaryItem) Field { return Field(item) })
+}
+
+// searchFields returns the summary of a search for the page or the text of a night.
+func searchFields(s results.SearchSummary) []Field {
+	fields := []Field{{"lost", describeLostChecks(s.LostChecks)}}
+	if isNotable(s.Changed) {
+		fields = append(fields, Field{"changed", changedSummary(s.Changed)})
+		fields = append(fields, changedFields(s.Changed, maxPlacesInHeading)...)
+	}
+	fields = slices.Concat(fields, fieldsFor("warning", s.Warnings), fieldsFor("failure", s.Failures), itemsOf(s))
+	return lists.Filter(fields, hasValue)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/browser"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // serve serves a run's report as a CI server does that forbids what is in the page itself: style, scripts and frames.
@@ -24,7 +25,7 @@ func serve(t *testing.T, r *Run, styled bool) (address string) {
 		case request.URL.Path == "/report.html":
 			w.Header().Set("Content-Type", "text/html; charset=utf-8")
 			_, _ = w.Write([]byte(page)) // the browser reports an error
-		case request.URL.Path == "/"+StyleFile && styled:
+		case request.URL.Path == "/"+rundir.StyleFile && styled:
 			w.Header().Set("Content-Type", "text/css")
 			_, _ = w.Write(PageStyle()) // likewise
 		default:

@@ -83,7 +83,7 @@ func TestThePageHasTheLastMessagesAndLogsWithTheTimesAndNamesOfTheStory(t *testi
 func TestASearchLinksTheRunOfAKnownFinding(t *testing.T) {
 	search := &results.Exploration{Verdict: "valid", Known: []known.Count{{Count: 2, Report: "/home/runs/test/time/report.html"}}}
 	var page strings.Builder
-	if err := WriteSearchHTML(&page, search); err != nil {
+	if err := WriteHTML(&page, search); err != nil {
 		t.Fatal(err)
 	}
 	wants(t, page.String(), `<a href="../../test/time/report.html">`)
@@ -93,7 +93,7 @@ func TestASearchLinksTheRunOfAKnownFinding(t *testing.T) {
 func TestARuleThatWasNotReachedLeadsToTheRemedies(t *testing.T) {
 	for result, leads := range map[results.RuleResult]bool{results.RuleHeld: false, results.RuleNotReached: true} {
 		var text strings.Builder
-		err := WriteSearchText(&text, &results.Exploration{Verdict: "valid", OnlyRules: true, Rules: results.Checklist{{Topic: "reads", Result: result}}}, false)
+		err := WriteText(&text, &results.Exploration{Verdict: "valid", OnlyRules: true, Rules: results.Checklist{{Topic: "reads", Result: result}}}, false)
 		if err != nil || strings.Contains(text.String(), Troubleshooting) != leads {
 			t.Errorf("%s: %v\n%s", result, err, &text)
 		}

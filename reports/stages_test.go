@@ -45,7 +45,7 @@ func TestTheStagesOfWorkersAddUp(t *testing.T) {
 
 func TestThePageOfASearchHasTheTableOfTheStages(t *testing.T) {
 	var page strings.Builder
-	if err := WriteSearchHTML(&page, &results.Exploration{Verdict: "valid", Stages: someStages()}); err != nil {
+	if err := WriteHTML(&page, &results.Exploration{Verdict: "valid", Stages: someStages()}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{

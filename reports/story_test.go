@@ -374,7 +374,7 @@ func TestAFailureFitsOnOneScreenAndBeginsWithAWrongSetup(t *testing.T) {
 	r.Results = append(r.Results, checkers.Result{Checker: "faults", Verdict: checkers.Unknown, Evidence: problems})
 	search := &results.Exploration{Verdict: "invalid", Failures: []results.Failure{{Title: r.Title, Run: &r.Run}}}
 	var found strings.Builder
-	if err := WriteSearchText(&found, search, false); err != nil {
+	if err := WriteText(&found, search, false); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range []string{written(t, plainText, r), found.String()} {

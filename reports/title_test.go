@@ -31,7 +31,7 @@ func TestEveryReportHasTheTitleAndTheProofOnce(t *testing.T) {
 		}
 	}
 	test := results.NightTest{Name: "a", Outcome: results.Invalid, Run: &results.NightRun{Verdict: "invalid", Title: title, Headline: r.Headline}}
-	for _, write := range []func(io.Writer, *results.Night) error{WriteNightHTML, WriteNightSummary, WriteNightJUnit, WriteNightMessage} {
+	for _, write := range []func(io.Writer, *results.Night) error{WriteHTML, WriteSummary, WriteJUnit, WriteMessage} {
 		var b strings.Builder
 		if err := write(&b, &results.Night{Status: 1, Tests: []results.NightTest{test}}); err != nil {
 			t.Fatal(err)

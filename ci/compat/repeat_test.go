@@ -29,7 +29,7 @@ func TestAnOldSearchKeepsItsValuesAndItsFailures(t *testing.T) {
 		keeps(t, read(t, records[0]), string(saved))
 		failure := search.Failures[0]
 		var page strings.Builder
-		must(t, reports.WriteSearchHTML(&page, search))
+		must(t, reports.WriteHTML(&page, search))
 		if !strings.Contains(page.String(), failure.Title) {
 			t.Errorf("the page lacks %q", failure.Title)
 		}

@@ -2,7 +2,6 @@ package results
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -68,17 +67,6 @@ type ComparedChecklist struct {
 	Headline string    `json:"headline"`
 	Page     string    `json:"page" mask:"-"`
 	Rules    Checklist `json:"rules,omitempty"`
-}
-
-// Verdicts counts the verdicts of the runs, as in "3 valid" or "1 invalid, 2 valid".
-func (c Compared) Verdicts() string {
-	count := make(map[string]int)
-	for _, run := range c.Runs {
-		count[run.Verdict]++
-	}
-	return lists.Join(slices.Sorted(maps.Keys(count)), ", ", func(verdict string) string {
-		return fmt.Sprintf("%d %s", count[verdict], verdict)
-	})
 }
 
 // Faults returns the names of all faults that took effect.

@@ -46,6 +46,8 @@ type Night struct {
 	Format int `json:"format,omitempty"`
 	// PullRequest is true if the night has tested a pull request. Later nights ignore its record.
 	PullRequest bool `json:"pullRequest,omitempty"`
+	// Page is the path of the page, once that has been written. The record does not store it.
+	Page string `json:"-" mask:"-"`
 }
 
 // Made is a run of a nightly run, also one that no test has as its result. Without a path it is in progress, or the

@@ -120,7 +120,7 @@ func TestALabEndsWithItsVerdictAndEachDistinctFailure(t *testing.T) {
 		for line := range strings.Lines(output.String() + "--- FAIL: TestCapsizeRules\n") {
 			w.read(line)
 		}
-		err := reports.WriteSearchText(&text, w.sum.conclude(c.incomplete), false)
+		err := reports.WriteText(&text, w.sum.conclude(c.incomplete), false)
 		for _, want := range c.want {
 			if err != nil || !strings.Contains(text.String(), want) || strings.Contains(text.String(), "FAIL") {
 				t.Errorf("%s: want %q (%v) in\n%s", name, want, err, &text)
@@ -179,7 +179,7 @@ func FuzzTheOutputOfGoTest(f *testing.F) {
 		var text bytes.Buffer
 		w := &watcher{out: &text, sum: newSum(&Lab{})}
 		w.read(line)
-		if err := reports.WriteSearchText(&text, w.sum.conclude(""), false); err != nil {
+		if err := reports.WriteText(&text, w.sum.conclude(""), false); err != nil {
 			t.Error(err)
 		}
 	})

@@ -77,7 +77,7 @@ func TestTheSummaryOfANightHasEveryLineOfItsSearch(t *testing.T) {
 			e.Notes = []string{"a hook does not compile"}
 			e.Rules = results.Checklist{{Name: "one-vote", Result: results.RuleNotReached, NotTried: true}}
 			e.Undecided = []results.Undecided{{Reason: "leaders", Tests: 39, Example: "no leader in the log"}}
-			return reports.WriteSearchSummary(&own, e)
+			return reports.WriteSummary(&own, e)
 		}
 		_, dir := b.night("No failure; 1 lost check.")
 		b.wantInFiles(dir, []string{pageFile, "summary.md"}, "hooks for votes", "a node was slow", "does not compile",

@@ -66,7 +66,7 @@ func FuzzRecord(f *testing.F) {
 				t.Errorf("a failure could be gone without enough tests: %+v", failure)
 			}
 		}
-		if err := reports.WriteNightSummary(io.Discard, &results.Night{Tests: []results.NightTest{test}}); err != nil {
+		if err := reports.WriteSummary(io.Discard, &results.Night{Tests: []results.NightTest{test}}); err != nil {
 			t.Error(err)
 		}
 	})

@@ -163,7 +163,7 @@ func (o *oracle) morning() (headline string, named []int) {
 	o.out.Reset()
 	night, _ := o.runNight(o.search, o.bisect)
 	var summary strings.Builder
-	o.must(reports.WriteNightSummary(&summary, night))
+	o.must(reports.WriteSummary(&summary, night))
 	o.story = append(o.story, night.Headline())
 	isNamedIn := func(text, commit string) bool { return strings.Contains(text, commit[:12]+" change:") }
 	refute := func(format string, args ...any) {

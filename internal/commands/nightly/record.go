@@ -88,7 +88,7 @@ func write(dir string, r *results.Night) error {
 	if err := writeRecord(dir, r); err != nil {
 		return err
 	}
-	return publish.Night(filepath.Join(dir, pageFile), r)
+	return publish.Reports(filepath.Join(dir, pageFile), r)
 }
 
 // save writes all files. Until the night has ended, they have the status of an interrupted one, because they are its

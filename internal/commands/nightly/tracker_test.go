@@ -236,7 +236,7 @@ func (b *buggy) night(headline string) (night *results.Night, dir string) {
 func (b *buggy) wantInReports(night *results.Night, texts ...string) {
 	b.t.Helper()
 	for _, write := range []func(io.Writer, *results.Night) error{
-		reports.WriteNightHTML, reports.WriteNightSummary, reports.WriteNightMessage,
+		reports.WriteHTML[*results.Night], reports.WriteSummary[*results.Night], reports.WriteMessage[*results.Night],
 	} {
 		var report strings.Builder
 		b.must(write(&report, night))
@@ -560,7 +560,7 @@ func TestAFailureWhoseSearchHasDisappearedMakesOneNightUnknown(t *testing.T) {
 		night, _ := b.night("No failure; 1 failed test no longer run.")
 		b.wantInReports(night, "is gone, because the system cannot run in virtual time")
 		var brief strings.Builder
-		b.must(reports.WriteNightBrief(&brief, night, "", false))
+		b.must(reports.WriteBrief(&brief, night, false))
 		if !strings.Contains(brief.String(), "store-explore-virtual") {
 			b.t.Errorf("the reason is missing in:\n%s", &brief)
 		}

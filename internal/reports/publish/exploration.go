@@ -4,10 +4,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Exploration writes the files of a search to its directory, and points runs/latest to its latest run. A search that
@@ -22,25 +20,23 @@ func Exploration(runs string, e *results.Exploration) (err error) {
 	if e.Latest != "" {
 		rundir.LinkLatest(runs, e.Latest)
 	}
-	if err := SearchPage(e); err != nil {
+	if err := saveSearch(e); err != nil {
 		return err
 	}
-	if err := writeReport(filepath.Join(e.Dir, "junit.xml"), reports.WriteSearchJUnit, e); err != nil {
-		return err
-	}
-	return writeReport(filepath.Join(e.Dir, "summary.md"), reports.WriteSearchSummary, e)
+	return Reports(e.Page(), e)
 }
 
 // SearchPage writes the record of a search, and the page that shows it. It needs no run of the search.
 func SearchPage(e *results.Exploration) error {
+	if err := saveSearch(e); err != nil {
+		return err
+	}
+	return writePage(e.Page(), e)
+}
+
+func saveSearch(e *results.Exploration) error {
 	e.Job = rundir.JobOf(os.Getenv, e.Dir)
-	if err := rundir.WriteJSON(filepath.Join(e.Dir, rundir.SearchRecord), e); err != nil {
-		return err
-	}
-	if err := files.WriteFile(filepath.Join(e.Dir, rundir.StyleFile), reports.PageStyle()); err != nil {
-		return err
-	}
-	return writeReport(e.Page(), reports.WriteSearchHTML, e)
+	return rundir.WriteJSON(filepath.Join(e.Dir, rundir.SearchRecord), e)
 }
 
 // LoadSearch reads the record in the directory of a search.

@@ -1,10 +1,9 @@
-// Package publish writes the reports of a run or a search into its directory. It joins package rundir, which knows the
+// Package publish writes the reports of a result into its directory. It joins package rundir, which knows the
 // files, with package reports, which knows how to present them, so that judging a run needs no reports.
 package publish
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -54,29 +52,33 @@ func Run(r *rundir.Run, report *reports.Run, digest rundir.Digest) error {
 	if err := rundir.SaveDigest(dir, digest); err != nil {
 		return err
 	}
-	if err := files.WriteFile(dir.Style(), reports.PageStyle()); err != nil {
+	if err := Reports(dir.Report(), report); err != nil {
 		return err
-	}
-	for _, file := range []struct {
-		path  string
-		write func(io.Writer, *reports.Run) error
-	}{{dir.Report(), reports.WriteHTML}, {dir.JUnit(), reports.WriteJUnit}, {dir.Summary(), reports.WriteSummary}} {
-		if err := writeReport(file.path, file.write, report); err != nil {
-			return err
-		}
 	}
 	return writePictures(dir, report)
 }
 
-// Night writes the page of a nightly run, and its other reports beside it.
-func Night(page string, n *results.Night) error {
-	dir := filepath.Dir(page)
-	return errors.Join(
-		files.WriteFile(filepath.Join(dir, rundir.StyleFile), reports.PageStyle()),
-		writeReport(page, reports.WriteNightHTML, n),
-		writeReport(filepath.Join(dir, "junit.xml"), reports.WriteNightJUnit, n),
-		writeReport(filepath.Join(dir, "summary.md"), reports.WriteNightSummary, n),
-	)
+// Reports writes the page of a result to a path, and its style, its summary and its JUnit file beside it.
+func Reports[R reports.Tested](page string, result R) error {
+	if err := PageAndSummary(page, result); err != nil {
+		return err
+	}
+	return writeReport(rundir.Directory(filepath.Dir(page)).JUnit(), reports.WriteJUnit, result)
+}
+
+// PageAndSummary is like [Reports] for a result without a JUnit file.
+func PageAndSummary[R reports.Result](page string, result R) error {
+	if err := writePage(page, result); err != nil {
+		return err
+	}
+	return writeReport(rundir.Directory(filepath.Dir(page)).Summary(), reports.WriteSummary, result)
+}
+
+func writePage[R reports.Result](page string, result R) error {
+	if err := files.WriteFile(rundir.Directory(filepath.Dir(page)).Style(), reports.PageStyle()); err != nil {
+		return err
+	}
+	return writeReport(page, reports.WriteHTML, result)
 }
 
 // writeReport replaces a file, unless its report cannot be made.

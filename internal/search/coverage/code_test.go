@@ -64,7 +64,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var text strings.Builder
-			if err := reports.WriteSearchText(&text, &results.Exploration{Coverage: c.coverage}, false); err != nil {
+			if err := reports.WriteText(&text, &results.Exploration{Coverage: c.coverage}, false); err != nil {
 				t.Fatal(err)
 			}
 			if got := strings.Join(strings.Fields(text.String()), " "); !strings.Contains(got, c.want) {
@@ -77,7 +77,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 func TestThePageListsTheFunctionsThatNoTestRan(t *testing.T) {
 	var page strings.Builder
 	onlyStep := coverageAfter([]int{firstBlockOfStep, secondBlockOfStep})
-	if err := reports.WriteSearchHTML(&page, &results.Exploration{Coverage: onlyStep}); err != nil {
+	if err := reports.WriteHTML(&page, &results.Exploration{Coverage: onlyStep}); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"node.go:7", "&lt;usage&gt;"} {
