@@ -31,7 +31,7 @@
     - "command: compare-and-swap is not tested: add `swaps: true` to"
     - "consensus: the system does not report leaders with their"
     - "consensus: the system's nodes do not report their state"
-    - "operations: Check adds check.NeedErrors"
+    - "operations: Check adds checkers.NeedErrors"
     - "operations: no answer came with a revision"
     - "plainlock: Check adds checkers.NeedLease"
     - "plainlock: the system file does not say how long"
@@ -40,7 +40,7 @@
     - "simulation: the server has no method CompareAndSwap, so clients"
     - "statuses: Check adds checkers.NeedIndexes"
     - "statuses: no status has a last index and a"
-    - "traces: checkTerms adds check.NeedTraces"
+    - "traces: checkTerms adds checkers.NeedTraces"
     - "traces: the system writes no traces, and its nodes"
 - allowed-by: >-
     The system file declares no working way to find the leader, so each node is taken for it in turn. A selector that

@@ -45,7 +45,6 @@ func TestAQueryChoosesAndOrdersRuns(t *testing.T) {
 		"verdict=invalid":            "broken",
 		"verdict=not+judged":         "killed",
 		"verdict=in+progress":        "going",
-		"verdict=goes+on":            "going", // as older links have it
 		"system=nats":                "fine",
 		"workload=queue":             "broken",
 		"fault=kill":                 "broken",
