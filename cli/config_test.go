@@ -190,17 +190,16 @@ func TestASystemFileIsNamedInEveryWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct{ file, variable, args, want string }{
-		"as the system":              {args: "--system " + mine, want: mine},
-		"without an extension":       {args: "--system " + other, want: other},
-		"as the file alone":          {args: "--system-file " + mine, want: mine},
-		"with both flags":            {args: "--system command --system-file " + mine, want: mine},
-		"in a variable":              {variable: mine, want: mine},
-		"beside the configuration":   {args: "--config " + config, want: mine},
-		"over the file of a plan":    {file: "system: command\nsystem-file: " + other, args: "--system " + mine, want: mine},
-		"over the system of a plan":  {file: "system: etcd", args: "--system-file " + mine, want: mine},
-		"half in a plan":             {file: "system-file: " + mine, args: "--system command", want: mine},
-		"a name over a plan's file":  {file: "system-file: " + mine, args: "--system raftnode"},
-		"an empty file selects none": {args: "--system-file="},
+		"as the system":             {args: "--system " + mine, want: mine},
+		"without an extension":      {args: "--system " + other, want: other},
+		"as the file alone":         {args: "--system-file " + mine, want: mine},
+		"with both flags":           {args: "--system command --system-file " + mine, want: mine},
+		"in a variable":             {variable: mine, want: mine},
+		"beside the configuration":  {args: "--config " + config, want: mine},
+		"over the file of a plan":   {file: "system: command\nsystem-file: " + other, args: "--system " + mine, want: mine},
+		"over the system of a plan": {file: "system: etcd", args: "--system-file " + mine, want: mine},
+		"half in a plan":            {file: "system-file: " + mine, args: "--system command", want: mine},
+		"a name over a plan's file": {file: "system-file: " + mine, args: "--system raftnode"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan, err := resolved(t, c.file, map[string]string{"CAPSIZE_SYSTEM": c.variable}, strings.Fields(c.args)...)

@@ -78,12 +78,8 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 		Long:  nightlyHelp,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 && flags.system == "" && !flags.search {
-				plan, _, err := configure(flags.plan)
-				if err != nil {
-					return err
-				}
-				flags.system = cmp.Or(plan.SystemFile, plan.System)
+			if err := flags.completeSystem(cmd, args); err != nil {
+				return err
 			}
 			matrix, err := loadMatrix(cmd, args, flags)
 			if err != nil {
@@ -182,6 +178,22 @@ func reportNight(cmd *cobra.Command, night *results.Night, dir string, status *h
 		return printJSON(cmd.OutOrStdout(), "the nightly run", night)
 	}
 	return printReport(cmd, night)
+}
+
+// completeSystem chooses the system of checker run for a night that has neither a matrix, a system nor --search.
+func (f *nightFlags) completeSystem(cmd *cobra.Command, args []string) error {
+	if f.search {
+		return nil
+	}
+	if err := checkEmptyFlags(cmd.Flags(), func(string) bool { return false }); err != nil {
+		return err
+	}
+	if len(args) > 0 || f.system != "" {
+		return nil
+	}
+	plan, _, err := configure(f.plan)
+	f.system = cmp.Or(plan.SystemFile, plan.System)
+	return err
 }
 
 // matrixOfSystem returns a matrix in which each workload of a system runs under the default faults.

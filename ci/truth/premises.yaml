@@ -179,7 +179,7 @@
   shows: The older value has a later revision than the value that had replaced it.
   phrases: [the revisions show that the older value was written again, proven by the answers,
     a request was executed twice]
-- check: internal/checkers/check.SituationOf
+- check: checkers.SituationOf
   shows: The fault had taken effect, and was not healed or was healed by then.
   phrases: [active faults, healed before]
 - check: internal/run/causes.wrongResult
@@ -192,7 +192,7 @@
 - check: internal/checkers/invariants.lostVote
   shows: The trace has the vote as stored when the process ended, and the next start lacks it.
   phrases: ["%s voted for %s in term %d, but lost the vote in a restart: its vote is %q"]
-- check: internal/checkers/check.Reported
+- check: checkers.Reported
   shows: A checker has this finding, and no excuse covers it.
   phrases: ["Raft's invariant %s, %s, is violated: %s", "likely: a correct node logs no such line",
     proven by the script's observations, its log has, had exited by, "likely: the first exit that no fault explains",

@@ -21,7 +21,7 @@ const sourceRoot = "../.."
 // wordingFiles match the files that word what a check elsewhere has established.
 var wordingFiles = []string{
 	"internal/run/story/*.go", "internal/run/causes/*.go", "internal/run/timeline/*.go", "internal/run/verdict/title.go",
-	"internal/run/verdict/blame.go", "internal/findings/demands/catalog.go", "internal/checkers/check/violations.go",
+	"internal/run/verdict/blame.go", "internal/findings/demands/catalog.go", "checkers/violations.go",
 	"internal/checkers/service/liveness.go", "reports/illustrate.go", "reports/finding.go",
 }
 

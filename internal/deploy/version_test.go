@@ -20,7 +20,9 @@ type versioned struct {
 	err  error
 }
 
-func (s versioned) Version(context.Context) (string, error) { return s.says, s.err }
+func (s versioned) Capabilities() systems.Capabilities {
+	return systems.Capabilities{Version: func(context.Context) (string, error) { return s.says, s.err }}
+}
 
 func TestTheReleaseIsThatOfTheProgram(t *testing.T) {
 	exe, err := os.Executable()

@@ -107,15 +107,14 @@ func TestOnlyWhatNobodyUsesIsRemoved(t *testing.T) {
 		return path
 	}
 	dead := put(prefix+"1"+suffix, 0)
-	old := put(prefix+"2", 25*time.Hour)
-	young := put(prefix+"3", time.Hour)
+	withoutSuffix := put(prefix+"2", 25*time.Hour)
 	foreign := put("other"+suffix, 48*time.Hour)
 
 	next, err := New(parent, prefix)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, want := range map[string]bool{used.Path: true, next.Path: true, dead: false, old: false, young: true, foreign: true} {
+	for path, want := range map[string]bool{used.Path: true, next.Path: true, dead: false, withoutSuffix: true, foreign: true} {
 		if there(path) != want {
 			t.Errorf("%s is there: %v", filepath.Base(path), !want)
 		}

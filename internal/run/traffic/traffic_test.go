@@ -22,7 +22,9 @@ type staying struct {
 	stays bool
 }
 
-func (s *staying) Stay() { s.stays = true }
+func (s *staying) Capabilities() systems.ClientCapabilities {
+	return systems.ClientCapabilities{Stay: func() { s.stays = true }}
+}
 
 func TestFinalReadsDoNotFailOver(t *testing.T) {
 	for _, pinned := range []bool{false, true} {
