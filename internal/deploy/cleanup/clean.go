@@ -88,7 +88,7 @@ func Temporary() (removed []string, err error) {
 	for _, dir := range []struct{ parent, prefix string }{
 		{filepath.Join(cache, "bin"), build.DirPrefix}, {filepath.Join(cache, "nodes"), build.DirPrefix},
 		{filepath.Join(cache, "releases"), build.DirPrefix}, {filepath.Join(cache, "source"), build.DirPrefix},
-		{filepath.Join(cache, "files"), "new-"}, {filepath.Join(cache, "simulations"), build.DirPrefix},
+		{filepath.Join(cache, "simulations"), build.DirPrefix},
 		{filepath.Join(cache, "bisect"), build.DirPrefix},
 		{os.TempDir(), TemporaryRunPrefix}, {os.TempDir(), "capsize-mutant-"}, {os.TempDir(), "capsize-nightly-"},
 		{os.TempDir(), TracesPrefix}, {os.TempDir(), "capsize-volume-"}, {os.TempDir(), build.PinnedPrefix},
