@@ -450,6 +450,7 @@ func TestAWriteReachesTheLeaderOnlyIfARuleDescribesTheFollowers(t *testing.T) {
 	for _, c := range []struct{ bug, rule, want string }{
 		{"own memory", "{status: 409, means: not-leader}", "n3 acknowledged 7000001, but then n1 returned"},
 		{"", "{status: 409, means: unknown}", "10 writes"},
+		{"", "{status: 409, means: not-leader}", "10 writes, found 30 times at 3 nodes"},
 		{"", "{status: 400, means: unknown}", "failed for"},
 	} {
 		s := newStore(t, c.bug)

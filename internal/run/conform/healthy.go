@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -36,6 +37,8 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 		key := b.key()
 		var value int64
 		var acknowledger string
+		writes := 0
+		answered := make(map[string]bool) // A follower may send its client to the leader.
 		for round := range rounds {
 			writer := round % len(nodes)
 			for i := range nodes {
@@ -46,6 +49,7 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 						return "", "", fmt.Errorf("put at %s: %w%s", nodes[writer], err, followerAdvice(err, nodes))
 					}
 					acknowledger = clients[writer].served
+					writes++
 				}
 				reader := (writer + i) % len(nodes) // the writer's own node first
 				found, got, err := clients[reader].find(ctx, key, value)
@@ -56,9 +60,11 @@ func readsSeeWrites(ctx context.Context, b *bench) (Outcome, string) {
 					return Broken, fmt.Sprintf("%s acknowledged %s, but then %s returned %s", acknowledger,
 						b.describePut(key, value), b.describeNode(ctx, clients[reader].served), got), nil
 				}
+				answered[clients[reader].served] = true
 			}
 		}
-		return Kept, fmt.Sprintf("%d writes, each read from %d nodes", rounds, len(nodes)), nil
+		return Kept, fmt.Sprintf("%d writes, found %d times at %s", writes, rounds*len(nodes),
+			words.Plural(len(answered), "node")), nil
 	})
 }
 
@@ -192,7 +198,7 @@ func compareAndSwap(ctx context.Context, b *bench) (Outcome, string) {
 			return Broken, fmt.Sprintf("%d was replaced by %d and a second compare-and-swap was refused, but the key has %s",
 				one, two, got.Value), nil
 		}
-		return Kept, "one performed, two refused", nil
+		return Kept, "one performed, two not performed", nil
 	})
 }
 

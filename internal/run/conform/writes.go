@@ -78,10 +78,53 @@ func isolate(ctx context.Context, b *bench, leader string) error {
 
 // write is a write with its result.
 type write struct {
-	key   string
-	value int64
-	node  string
-	err   error
+	key         string
+	value       int64
+	node        string
+	err         error
+	sent, ended time.Time
+}
+
+// episode is a disturbance that has happened.
+type episode struct {
+	// state completes the words "while" and "before", as "n1 was paused" does.
+	state string
+	// The fault was certainly active from injected until healing, and certainly not before injecting or after healed.
+	injecting, injected, healing, healed time.Time
+}
+
+// period says how a write lies in relation to an [episode].
+type period int
+
+const (
+	before period = iota
+	// during is the period of a write that was both sent and ended while the fault was active.
+	during
+	// atEdge is the period of a write that was open while the fault was injected or healed.
+	atEdge
+	after
+)
+
+func (e episode) periodOf(w write) period {
+	switch {
+	case w.ended.Before(e.injecting):
+		return before
+	case w.sent.After(e.healed):
+		return after
+	case w.sent.After(e.injected) && w.ended.Before(e.healing):
+		return during
+	}
+	return atEdge
+}
+
+// describe returns the words for a period, such as "while n1 was paused".
+func (e episode) describe(p period) string {
+	return map[period]string{
+		before: "before " + e.state,
+		during: "while " + e.state,
+		atEdge: "at the start or the end of the time in which " + e.state,
+		after:  "after the time in which " + e.state,
+	}[p]
 }
 
 // writeWhile writes through every node while the leader is disturbed, until another one leads.
@@ -100,23 +143,27 @@ func (b *bench) writeWhile(ctx context.Context, d disturbance) (Outcome, string)
 	written := make(chan []write, 1)
 	go func() { written <- b.writeAll(ctx, stop) }()
 	wait.Sleep(ctx, healthyTime)
+	e := episode{state: leader + " was " + d.name, injecting: time.Now()}
 	err := d.inject(ctx, b, leader)
+	e.injected = time.Now()
 	if err == nil {
 		wait.Sleep(ctx, disturbedTime)
 		if reported != nil && len(b.Cluster.Nodes()) > 2 {
 			b.awaitLeader(ctx, reported[0], electionLimit)
 		}
 	}
-	healed := d.heal(ctx, b, leader)
+	e.healing = time.Now()
+	healErr := d.heal(ctx, b, leader)
+	e.healed = time.Now()
 	close(stop)
 	all := <-written
 	if err != nil {
 		return result(Untested, "the leader cannot be %s: %v", d.name, err)
 	}
-	if err := errors.Join(healed, b.waitReady(ctx)); err != nil {
-		return result(Broken, "after %s was %s the cluster does not serve requests: %v", leader, d.name, err)
+	if err := errors.Join(healErr, b.waitReady(ctx)); err != nil {
+		return result(Broken, "after %s the cluster does not serve requests: %v", e.state, err)
 	}
-	return b.checkWrites(ctx, fmt.Sprintf("%s was %s", leader, d.name), all, d.losesNone)
+	return b.checkWrites(ctx, e, all, d.losesNone)
 }
 
 // writeAll writes with clients of all nodes until stop is closed, each time to a new key.
@@ -135,7 +182,9 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 				mu.Lock()
 				w := write{key: b.key(), value: b.value()}
 				mu.Unlock()
+				w.sent = time.Now()
 				_, w.err = c.putWithin(ctx, writeLimit, w.key, w.value)
+				w.ended = time.Now()
 				w.node = c.served
 				c.close()
 				mu.Lock()
@@ -150,44 +199,59 @@ func (b *bench) writeAll(ctx context.Context, stop <-chan struct{}) []write {
 }
 
 // checkWrites reads every key and compares it with the result of the write.
-func (b *bench) checkWrites(ctx context.Context, fault string, all []write, losesNone bool) (Outcome, string) {
+func (b *bench) checkWrites(ctx context.Context, e episode, all []write, losesNone bool) (Outcome, string) {
 	c, err := b.open(b.Cluster.Nodes()[0])
 	if err != nil {
 		return result(Broken, "%v", err)
 	}
 	defer c.close()
-	counts := make(map[histories.Type]int)
 	for _, w := range all {
 		outcome := histories.Outcome(w.err)
-		counts[outcome]++
 		if outcome == histories.Info || outcome == histories.OK && !losesNone {
 			continue
 		}
-		found, seen := retry(ctx, func() (Outcome, string, error) { return w.check(ctx, c, fault) })
+		found, seen := retry(ctx, func() (Outcome, string, error) { return w.check(ctx, c, e.describe(e.periodOf(w))) })
 		if found != Kept {
 			return found, seen
 		}
 	}
-	seen := fmt.Sprintf("%d puts while %s: %d ok, %d failed, %d indeterminate",
-		len(all), fault, counts[histories.OK], counts[histories.Fail], counts[histories.Info])
-	if counts[histories.Fail] == 0 {
-		return Untested, "no put failed definitely; " + seen
+	return e.summarize(all)
+}
+
+// summarize counts the writes that the fault can have met. The others show nothing about it, even if they have failed.
+func (e episode) summarize(all []write) (Outcome, string) {
+	counts := map[period]tally{during: {}, atEdge: {}, before: {}, after: {}}
+	for _, w := range all {
+		counts[e.periodOf(w)][histories.Outcome(w.err)]++
+	}
+	seen := counts[during].describe(e.describe(during)) + "; " +
+		counts[atEdge].describe("were open as that began or ended")
+	if counts[during][histories.Fail]+counts[atEdge][histories.Fail] == 0 {
+		return Untested, "none of these puts failed definitely; " + seen
 	}
 	return Kept, seen
 }
 
+// tally has the number of writes for each outcome.
+type tally map[histories.Type]int
+
+func (t tally) describe(when string) string {
+	ok, failed, unknown := t[histories.OK], t[histories.Fail], t[histories.Info]
+	return fmt.Sprintf("%d puts %s: %d ok, %d failed, %d indeterminate", ok+failed+unknown, when, ok, failed, unknown)
+}
+
 // check reads the key of a write that was acknowledged or failed.
-func (w write) check(ctx context.Context, c client, fault string) (Outcome, string, error) {
+func (w write) check(ctx context.Context, c client, when string) (Outcome, string, error) {
 	there, _, err := c.find(ctx, w.key, w.value)
 	if err != nil {
 		return "", "", fmt.Errorf("get: %w", err)
 	}
 	if w.err != nil && there {
-		return Broken, fmt.Sprintf("while %s, a put at %s took effect, but the client reported a definite failure: %v",
-			fault, w.node, w.err), nil
+		return Broken, fmt.Sprintf("%s, a put at %s took effect, but the client reported a definite failure: %v",
+			when, w.node, w.err), nil
 	}
 	if w.err == nil && !there {
-		return Broken, fmt.Sprintf("while %s, a put at %s was acknowledged, but its value is lost", fault, w.node), nil
+		return Broken, fmt.Sprintf("%s, a put at %s was acknowledged, but its value is lost", when, w.node), nil
 	}
 	return Kept, "", nil
 }
