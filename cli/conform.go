@@ -1,14 +1,17 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 func newConform(status *harness.Status) *cobra.Command {
@@ -24,7 +27,7 @@ Exit status: 0 all guarantees are kept, 1 one is broken, 3 the system could not
 be tested, 64 wrong usage.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			plan, err := resolve(cmd)
+			plan, err := resolveConform(cmd)
 			if err != nil {
 				return err
 			}
@@ -59,9 +62,66 @@ be tested, 64 wrong usage.`,
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	showOnly(cmd, append(plankey.In(plankey.SystemGroup, plankey.ClusterGroup), plankey.Workload, plankey.Consistency)...)
-	hideFlags(cmd, plankey.LinkDelay)
+	for _, key := range plankey.All {
+		if !conformUses(key) {
+			flag := cmd.Flag(key.Name)
+			flag.Hidden = true
+			flag.Value = refusedValue{flag.Value, key}
+		}
+	}
 	return cmd
+}
+
+// conformUses reports whether a key has an effect on the tests of conform, which choose their own load and faults.
+func conformUses(key *plankey.Key) bool {
+	switch key {
+	case plankey.Runs, plankey.Seed, plankey.Workload, plankey.Consistency, plankey.Keys, plankey.OpsPerKey,
+		plankey.KeyDistribution, plankey.RecoveryLimit:
+		return true
+	case plankey.LinkDelay:
+		return false
+	}
+	return key.Group == plankey.SystemGroup || key.Group == plankey.ClusterGroup
+}
+
+// refusedValue is the value of a flag that conform does not use. A configuration file or a variable may still set its
+// key, because other commands read them too.
+type refusedValue struct {
+	pflag.Value
+	key *plankey.Key
+}
+
+// Set accepts only --nemesis none, because conform indeed injects no random faults.
+func (v refusedValue) Set(text string) error {
+	if v.key == plankey.Nemesis && text == "none" {
+		return v.Value.Set(text)
+	}
+	return errors.New("the flag has no effect on this command, so omit it")
+}
+
+// resolveConform is like [resolve], but leaves out the faults and the virtual time that other commands may be
+// configured to use.
+func resolveConform(cmd *cobra.Command) (harness.Plan, error) {
+	plan, from, err := configure(cmd)
+	if err != nil {
+		return harness.Plan{}, err
+	}
+	plan.Nemesis = []string{"none"}
+	plan.Schedule = ""
+	if plan.Cluster == virtual.Cluster {
+		if from.origin(plankey.Cluster) == byFlag {
+			return harness.Plan{}, harness.InvalidValue("--cluster", plan.Cluster,
+				"one of "+strings.Join(harness.Clusters(), ", ")+", because conform tests real processes")
+		}
+		plan.Cluster = plan.DefaultCluster()
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: conform tests real processes, so it uses the cluster %s instead of %s\n",
+			plan.Cluster, virtual.Cluster)
+	}
+	if err := plan.Validate(); err != nil {
+		return harness.Plan{}, from.withOrigin(err)
+	}
+	printWarnings(cmd, &plan)
+	return plan, checkPlatform(cmd, plan.Cluster)
 }
 
 // writeFinding prints a finding, and for a broken guarantee what it requires.

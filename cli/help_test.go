@@ -101,7 +101,7 @@ func TestTheHelpOfASearchShowsOnlyTheDefaultsThatItUses(t *testing.T) {
 }
 
 func TestACommandAcceptsFlagsOfARunThatItDoesNotShow(t *testing.T) {
-	for line, shown := range map[string]bool{"run": true, "conform": false, "doctor": false, "clean": false} {
+	for line, shown := range map[string]bool{"run": true, "doctor": false, "clean": false} {
 		if help := printed(t, line+" --rate 5 --help"); strings.Contains(help, "--rate float") != shown {
 			t.Errorf("want --rate shown: %t\n%s", shown, help)
 		}

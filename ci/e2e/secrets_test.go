@@ -113,7 +113,9 @@ func TestAPasswordThatARunAlsoMeansOtherwiseLeavesItsVerdict(t *testing.T) {
 }
 
 const (
-	clearFlags   = " --node-env=DB_TOKEN=planted-in-a-flag --settings=api-key=planted-setting --log-ignore=^planted-in-a-flag"
+	clearSystemFlags = " --node-env=DB_TOKEN=planted-in-a-flag --settings=api-key=planted-setting"
+
+	clearFlags   = clearSystemFlags + " --log-ignore=^planted-in-a-flag"
 	oneShortNode = " --nodes=1 --nemesis=none --time-limit=20s --rate=200 --concurrency=2" + clearFlags // it exits earlier
 	shortSearch  = " --json --parallel=1 --nodes=1 --nemesis=pause --rate=200" + clearFlags
 	cause        = `"cause": "panic login REDACTED`
@@ -143,7 +145,7 @@ func TestNoCommandShowsOrSavesAPlantedSecret(t *testing.T) {
 		testenv.Nightly(t)
 		u.t = t
 		u.run("doctor --nodes=1"+system+clearFlags, "kill")
-		u.run("conform --json --nodes=1 --nemesis=none --ready-limit=5s"+system+clearFlags, "REDACTED")
+		u.run("conform --json --nodes=1 --ready-limit=5s"+system+clearSystemFlags, "REDACTED")
 		u.run("compare --json --repeat=1 "+u.system+" "+u.system+oneShortNode, "REDACTED")
 		u.run("explore --budget=1m --shrink=5s"+system+shortSearch, cause)
 		u.run("simulate --seeds=5 --shrink=2s"+system+shortSearch, cause)

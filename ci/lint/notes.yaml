@@ -523,6 +523,7 @@
     The command gives no verdict on a system: `conform` tests an adapter, and the other one writes a workflow.
   notes:
     - "cli: %d with a warning"
+    - "cli: note: conform tests real processes, so it uses"
     - "cli: warning: this checker does not know its own"
 - complete: >-
     The saved verdict is kept, and the verdict that is printed follows the rows above.
