@@ -88,7 +88,7 @@ var (
 	duration    = words.Duration
 	grouped     = words.Grouped
 	oneLine     = words.OneLine
-	plural      = words.Plural
+	plural      = words.GroupedPlural
 	printable   = words.Printable
 	safeLine    = words.SafeLine
 	short       = words.Short

@@ -50,8 +50,9 @@ func (c Coverage) CodeSummary() string {
 		return ""
 	}
 	all := c.allCode()
-	return fmt.Sprintf("%d %% of %s in %s ran, and %s never did", all.Percent(), words.Plural(all.Statements, "statement"),
-		words.Plural(len(c.Code), "package"), words.Plural(len(all.NeverRan), "function"))
+	return fmt.Sprintf("%d %% of %s in %s ran, and %s never did", all.Percent(),
+		words.GroupedPlural(all.Statements, "statement"), words.Plural(len(c.Code), "package"),
+		words.GroupedPlural(len(all.NeverRan), "function"))
 }
 
 // protocolName matches the names of functions that probably belong to Raft, whose absence weakens a search most.

@@ -84,7 +84,8 @@ func (e *Exploration) Covered() []Field {
 		}
 		fields = append(fields, []Field{
 			{"system", e.Calibration.String()},
-			{"clients", fmt.Sprintf("%s succeeded, on %s nodes; tests by workload: %s", words.Plural(c.Operations, "operation"),
+			{"clients", fmt.Sprintf("%s succeeded, on %s nodes; tests by workload: %s",
+				words.GroupedPlural(c.Operations, "operation"),
 				strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Nodes), "[]"), " ", ", "), ByCount(c.Workloads))},
 			{"faults", fmt.Sprintf("%s; %d began at a log line or a role change", ByCount(c.Faults), c.Triggered)},
 			{"events", c.events()},
@@ -114,12 +115,12 @@ func (e *Exploration) Covered() []Field {
 
 // events returns what the statuses and logs have shown. If they name no leader, the number of elections is unknown.
 func (c Coverage) events() string {
-	logs := fmt.Sprintf("%s about snapshots, %s of log lines", words.Plural(c.Snapshots, "log line"),
-		words.Plural(c.Templates, "kind"))
+	logs := fmt.Sprintf("%s about snapshots, %s of log lines", words.GroupedPlural(c.Snapshots, "log line"),
+		words.GroupedPlural(c.Templates, "kind"))
 	if c.Elections == 0 {
 		return "observed " + logs + "; no status or log line has named a leader"
 	}
-	return "observed " + words.Plural(c.Elections, "election") + ", " + logs
+	return "observed " + words.GroupedPlural(c.Elections, "election") + ", " + logs
 }
 
 // TestCounts returns how many tests ran in what time, and how many of them were decided.

@@ -144,12 +144,18 @@ func Grouped(n int) string {
 	return digits
 }
 
-// Plural returns a number with a regular noun, as in "1 rule" and "2,000 rules".
-func Plural(n int, noun string) string {
+// Plural returns a number with a regular noun, as in "1 rule" and "2000 rules". It writes plain digits, because
+// programs read the summaries of checkers too.
+func Plural(n int, noun string) string { return strconv.Itoa(n) + " " + nounFor(n, noun) }
+
+// GroupedPlural is like [Plural], but groups the digits, as in "2,000 rules".
+func GroupedPlural(n int, noun string) string { return Grouped(n) + " " + nounFor(n, noun) }
+
+func nounFor(n int, noun string) string {
 	if n == 1 {
-		return "1 " + noun
+		return noun
 	}
-	return Grouped(n) + " " + noun + "s"
+	return noun + "s"
 }
 
 // MaxTitle is the number of characters in the longest title of a failure.

@@ -162,7 +162,7 @@ func TestCommitsThatCouldMisleadABisection(t *testing.T) {
 		says    string
 	}{
 		"the good commit fails too": {since(0, 0.1), Older, nil, "the bug is older, because the good commit 0 fails"},
-		"the bad commit passes":     {since(17, 1), NotReproduced, nil, "fails 0 of 1,000 variants"},
+		"the bad commit passes":     {since(17, 1), NotReproduced, nil, "fails 0 of 1000 variants"},
 		"the bad commit does not build": {
 			func(int) behaviour { return behaviour{broken: true} }, NotReproduced, nil, "16 does not build",
 		},

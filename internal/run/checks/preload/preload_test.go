@@ -33,8 +33,8 @@ func TestEveryPreloadedValueIsReadOnEveryNode(t *testing.T) {
 		}
 		check.Read(ctx)
 	}, map[string]probetest.Case{
-		"a correct cluster": {Want: "valid .*intact on n1, n2, n3.*3,000 reads"},
-		"slow reads": {Want: "valid .*3,000 reads", Setup: func(c *probetest.Cluster) {
+		"a correct cluster": {Want: "valid .*intact on n1, n2, n3.*3000 reads"},
+		"slow reads": {Want: "valid .*3000 reads", Setup: func(c *probetest.Cluster) {
 			c.OnRequest = func(r *probetest.Request) error {
 				if r.Kind == "get" {
 					r.Delay = 900 * time.Millisecond
