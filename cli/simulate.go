@@ -110,9 +110,8 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 // namesProgram reports whether the user has chosen another system than the reference node. A configuration file may
 // have a system for real runs that cannot be simulated, which is no such choice.
 func namesProgram(cmd *cobra.Command, plan *harness.Plan) bool {
-	isFlag := cmd.Flags().Changed("system") && plan.System != harness.DefaultPlan().System
-	isSaved := plan.Cluster == virtual.Cluster && plan.System != harness.DefaultPlan().System
-	return plan.SystemFile != "" || plan.HasGoSource() || isFlag || isSaved
+	isOther := plan.System != harness.DefaultPlan().System && plan.HasGoSource()
+	return plan.SystemFile != "" || isOther || cmd.Flags().Changed("system") || plan.Cluster == virtual.Cluster
 }
 
 // simulateReference simulates the reference node.

@@ -73,13 +73,13 @@ func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedul
 	return planned, p.checkStepGroups(planned)
 }
 
-// checkTriggers rejects a step that waits for what a run in real time does not have.
+// checkTriggers rejects a step that waits for what only the simulator of Go programs has.
 func (p *Plan) checkTriggers(planned nemesis.Schedule) error {
-	if step := planned.NeedingTrace(); step > 0 {
+	if step := planned.NeedingTrace(); step > 0 && !p.isSimulatedProgram() {
 		return &UsageError{
 			"schedule", p.Schedule,
-			fmt.Sprintf("step %d waits for an event of a trace, which only clusters in virtual time have: wait for a log or "+
-				"a state", step),
+			fmt.Sprintf("step %d waits for an event of a trace, which only a Go program in virtual time has: wait for a log "+
+				"or a state", step),
 		}
 	}
 	return nil

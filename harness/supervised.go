@@ -64,9 +64,6 @@ func (supervisedTime) validate(p *resolvedPlan) error {
 	case runtime.GOOS != "linux" || runtime.GOARCH != "amd64":
 		return refuse("only a Go program with the key package runs in virtual time here, because any other needs Linux " +
 			"on amd64")
-	case p.system.isReference:
-		return &UsageError{"system", p.System, "the reference node has its own simulation: use checker simulate " +
-			"without --system and --cluster"}
 	case !slices.Contains(builtInSystems, p.System):
 		return refuse("the adapter of " + p.System + " is registered by this program, so it cannot run in virtual time")
 	case load.Workloads[p.Workload] == nil && slices.Contains(Workloads(), p.Workload):

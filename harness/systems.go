@@ -48,6 +48,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"raftnode": {
 		Client: referenceClient, New: referenceNode, Arguments: true, ServeWithin: 15 * time.Second, AnyQuorum: true,
 		Vary: varyReference, StableLeader: hasOwnProgram, maxValueSize: kv.MaxValueBytes, isReference: true,
+		Source: referenceSource, Simulated: raftnode.Simulated,
 		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
 		survives: []string{
 			traits.LateNode, traits.EarlyPartition, traits.EarlyCrash, traits.UnresolvedNames, traits.InterruptedChange,
@@ -150,6 +151,11 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 	return raftnode.New(raftnode.Options{
 		Binary: node.Path, Arguments: node.Args, Flags: p.flags(), Seed: p.Seed, Retries: 1, Groups: p.Groups,
 	})
+}
+
+func referenceSource(context.Context, string) (systems.Source, error) {
+	root, err := build.SourceRoot()
+	return systems.Source{Dir: root, Package: "./cmd/raftnode"}, err
 }
 
 func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {

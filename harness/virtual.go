@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -79,7 +81,9 @@ func (p *resolvedPlan) validateVirtualFile() error {
 
 // setup returns what the plan says about its system.
 func (p *Plan) setup() systems.Setup {
-	return systems.Setup{Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs, Groups: p.Groups}
+	return systems.Setup{
+		Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs, Groups: p.Groups, Seed: p.Seed,
+	}
 }
 
 // buildVirtual returns the system of a valid plan in virtual time, and builds its program.
@@ -94,8 +98,10 @@ func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*virtua
 	if err != nil {
 		return nil, nil, err
 	}
+	// The source can depend on the working directory. Without one, the build reports the error.
+	dir, _ := os.Getwd()
 	input := virtual.Input{
-		Name: p.System + " " + workcopy.BuildKey(setup.Version), Adapter: registered.Simulated,
+		Name: p.System + " " + workcopy.BuildKey(setup.Version) + " " + dir, Adapter: registered.Simulated,
 		WritesTraces: system.WritesTraces,
 		Source:       func(ctx context.Context) (systems.Source, error) { return registered.Source(ctx, setup.Version) },
 	}
@@ -150,9 +156,18 @@ func (virtualTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) 
 	}
 	traits := Traits{ReportsLeader: system.Can.ReportsLeader()}
 	return Description{
-		Traits: traits, Name: p.systemName(), Durable: system.Data != "", Survey: system.Survey(),
+		Traits: traits, Name: p.systemName(), Durable: system.Data != "", Survey: p.virtualSurvey(system),
 		Checksums: system.Can.Checksums, Sources: sources,
 	}, nil
+}
+
+// virtualSurvey returns what a system supports in virtual time. Only the reference node loses the faults that need
+// several groups if it has one, because the stored seeds of the other systems must keep their schedules.
+func (p *resolvedPlan) virtualSurvey(system *virtual.System) schedule.Survey {
+	if p.system.isReference {
+		return p.surveyFor(nemesis.Schedule{}, system.Survey())
+	}
+	return system.Survey()
 }
 
 // execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.
@@ -161,6 +176,9 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	system, built, err := p.buildVirtual(ctx, r.options.Out)
 	if err != nil {
 		return err
+	}
+	if step := planned.NeedingTrace(); step > 0 && !system.WritesTraces {
+		return fmt.Errorf("step %d waits for an event of a trace, but %s writes none", step, p.systemName())
 	}
 	r.DescribeSystem(system.Can, len(system.Groups.Names))
 	facts := &rundir.Program{
@@ -171,7 +189,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		f.Release = cmp.Or(f.Release, built.Release, p.SystemVersion)
 		f.Program = facts
 	})
-	complete, err := r.planVirtualFaults(planned, system.Survey())
+	complete, err := r.planVirtualFaults(planned, p.virtualSurvey(system))
 	if err != nil {
 		return err
 	}
@@ -180,6 +198,8 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	} else if p.LibrarySnapshots == 0 {
 		facts.SetReal(r.Dir, cluster)
 	}
+	// A message takes time, so the times in the reference node's traces put each event after its causes.
+	r.Update(func(f *rundir.Facts) { f.SharedClock = p.system.isReference && !complete.Needs(faultspec.Clocks) })
 	r.recordCommit()
 	result, err := built.Run(ctx, r.virtualJob(complete))
 	r.code = result.Code

@@ -17,6 +17,8 @@ type Setup struct {
 	Settings  []string // NAME=VALUE
 	Arguments []string // further arguments of the program
 	Groups    int      // the number of Raft groups; 0: the default
+	// Seed is the seed of the test, for a program that takes one.
+	Seed uint64
 }
 
 // Simulated returns the adapter of a system in virtual time, and its Raft groups. It must be an exported function of a

@@ -105,7 +105,8 @@ func (c *Invariants) check(ctx context.Context, run *checkers.Run) checkers.Resu
 	ordered := c.OneClock || c.SharedClock && len(run.Breaches) == 0 && len(run.Traces) == len(run.Nodes)
 	pass := checkTraces(ctx, run, ordered, nil)
 	// The lines after a start with a used number look out of order, but a simulation has lost none of them.
-	restarted := c.OneClock && len(run.Damaged) == 0 && slices.ContainsFunc(pass.evidence.Report.Violations, reusesStart)
+	hasAllLines := (c.OneClock || ordered && run.Virtual) && len(run.Damaged) == 0
+	restarted := hasAllLines && slices.ContainsFunc(pass.evidence.Report.Violations, reusesStart)
 	if len(pass.evidence.Report.Violations) == 0 || restarted {
 		return judgeInvariants(pass.evidence, ctx)
 	}

@@ -96,6 +96,8 @@ func parse(args []string, out io.Writer) (server.Config, error) {
 	flags.Uint64Var(&limits.UncommittedBytes, "uncommitted-bytes", 0,
 		"`bytes` of uncommitted log entries above which a leader rejects writes; 0: 16 MiB")
 	flags.Uint64Var(&limits.ApplyBytes, "apply-bytes", 0, "`bytes` of log entries that are applied together; 0: 1 MiB")
+	flags.IntVar(&limits.Sessions, "sessions", 0,
+		"`number` of client sessions that are kept, the same on all members; 0: 131072, which is also the maximum")
 	flags.Uint64Var(&c.Seed, "seed", 0, "`seed` for the random election timeouts")
 	flags.StringVar(&c.Cluster, "cluster-id", "capsize",
 		"`id` of the cluster, the same for all members; data and peers of other clusters are rejected")

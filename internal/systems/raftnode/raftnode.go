@@ -3,6 +3,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -47,6 +48,8 @@ func Groups(count int) systems.Groups {
 type System struct {
 	options Options
 	web     *web.Client // for requests about the nodes themselves
+	// isSimulated is true in the simulator of Go programs.
+	isSimulated bool
 }
 
 // New returns the system.
@@ -60,9 +63,17 @@ func New(options Options) (*System, error) {
 	return &System{options: options, web: web.New()}, nil
 }
 
+// Simulated is the [systems.Simulated] of the reference node.
+func Simulated(setup systems.Setup) (systems.System, systems.Groups, error) {
+	flags := lists.Map(setup.Settings, func(setting string) string { return "--" + setting })
+	options := Options{
+		Binary: program, Flags: append(flags, setup.Arguments...), Seed: setup.Seed, Retries: 1, Groups: setup.Groups,
+	}
+	return &System{options: options, web: web.New(), isSimulated: true}, Groups(setup.Groups), nil
+}
+
 const (
 	program    = "raftnode"
-	traceFile  = "trace.jsonl.zst" // the extension selects the compression
 	dataDir    = "data"
 	clientPort = "client"
 	peerPort   = "peer"
@@ -116,7 +127,7 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 	argv = append(argv,
 		"--name", node, origin, others, "--dial", strings.Join(dial, ","),
 		"--listen-peer", c.Listen(node, peerPort), "--listen-client", c.Listen(node, clientPort),
-		"--data", path.Join(dir, dataDir), "--trace", path.Join(dir, traceFile),
+		"--data", path.Join(dir, dataDir), "--trace", path.Join(dir, s.traceFile()),
 		"--seed", fmt.Sprint(s.options.Seed), "--snapshot-entries", snapshotEntries, "--keep-entries", keepEntries,
 	)
 	if s.options.Tick > 0 {
@@ -126,17 +137,33 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 		argv = append(argv, "--groups", strconv.Itoa(s.options.Groups))
 	}
 	argv = append(argv, s.options.Flags...)
-	return clusters.Process{
+	process := clusters.Process{
 		Name: "db", Argv: argv, Dir: dir, Log: path.Join(dir, "db.log"), Data: path.Join(dir, dataDir),
 		WAL: refclient.WALFiles, Stop: clusters.Stop{Within: 20 * time.Second},
 	}
+	if s.isSimulated {
+		process.Trace = path.Join(dir, s.traceFile())
+		// Without GOGC each start allocates a ballast, which takes longer than the rest of a simulation.
+		process.Env = []string{"GOGC=100"}
+	}
+	return process
 }
 
-// Artifacts returns the protocol trace; the log is always collected. If a node is killed, its newest events
-// are in a separate tail.
+// traceFile returns the name of a node's trace, whose extension selects the compression. The trace of a simulation is
+// short, and compressing it would only take time from other tests.
+func (s *System) traceFile() string {
+	if s.isSimulated {
+		return "trace.jsonl"
+	}
+	return "trace.jsonl.zst"
+}
+
+// Artifacts returns the protocol trace; the log is always collected. If a node is killed, the newest events of a
+// compressed trace are in a separate tail.
 func (s *System) Artifacts(string) map[string]string {
-	const tail = traceFile + ".tail"
-	return map[string]string{traceFile: traceFile, tail: tail}
+	trace := s.traceFile()
+	tail := trace + ".tail"
+	return map[string]string{trace: trace, tail: tail}
 }
 
 // Status asks a node for its status. The request does not need a leader.
@@ -239,10 +266,23 @@ func (s *System) Capabilities() systems.Capabilities {
 	}
 	return systems.Capabilities{
 		Status: s.Status, State: s.State, Clock: s.Clock, Membership: membership, Artifacts: s.Artifacts, Checksums: true,
-		PeersByName: true, Limits: systems.Limits(refclient.Limits()), GroupChanges: s.groupChanges(),
+		PeersByName: true, Limits: s.limits(), GroupChanges: s.groupChanges(),
 		// All releases read each other's data.
 		Downgrade: func(context.Context, clusters.Cluster) error { return nil },
 	}
+}
+
+// limits returns the limits of the node, of which the flag --sessions lowers one.
+func (s *System) limits() systems.Limits {
+	limits := systems.Limits(refclient.Limits())
+	most := limits.Sessions
+	for _, flag := range s.options.Flags {
+		var sessions int
+		if _, err := fmt.Sscanf(flag, "--sessions=%d", &sessions); err == nil {
+			limits.Sessions = min(cmp.Or(sessions, most), most)
+		}
+	}
+	return limits
 }
 
 // Open returns a client that uses node first.

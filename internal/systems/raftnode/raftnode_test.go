@@ -424,3 +424,12 @@ func until(ctx context.Context, t *testing.T, what string, condition func() bool
 		time.Sleep(5 * time.Millisecond)
 	}
 }
+
+func TestTheFlagForSessionsLowersTheirLimit(t *testing.T) {
+	for flag, want := range map[string]int{"--sessions=256": 256, "--sessions=0": 1 << 17, "--tick=5ms": 1 << 17} {
+		system, _, _ := Simulated(systems.Setup{Arguments: []string{flag}})
+		if got := systems.CapabilitiesOf(system).Limits.Sessions; got != want {
+			t.Errorf("%s: %d sessions, want %d", flag, got, want)
+		}
+	}
+}

@@ -25,6 +25,7 @@ type file struct {
 	isDirectory bool
 	covered     bool // it is in the data
 	private     bool // the host may change it
+	isTrace     bool // its writes go to [Command].Traced too
 
 	window   window
 	position int64
@@ -47,6 +48,7 @@ func (p *Process) open(dir int, name string, flags int, mode uint32) (int, error
 	if err != nil {
 		return 0, err
 	}
+	f.isTrace = p.command.Traced != nil && path == p.command.Trace
 	if flags&unix.O_TRUNC != 0 && !created && f.description.canWrite() {
 		if err := f.truncate(0); err != nil {
 			f.close()
@@ -257,6 +259,9 @@ func (f *file) send(b []byte) (int, error) {
 	n, end, err := f.write(b, f.position)
 	if n > 0 {
 		f.position = end
+	}
+	if n > 0 && f.isTrace {
+		f.process.unlocked(func() { f.process.command.Traced(b[:n]) })
 	}
 	return n, err
 }

@@ -27,6 +27,9 @@ type Command struct {
 	Variables int    // the number of the program's package variables
 	Main      func() // the process exits when it returns
 	Output    func(line string)
+	// Traced gets whatever the process writes to the file Trace, which is a path as the process sees it. It may be nil.
+	Trace  string
+	Traced func(written []byte)
 	// Exited is called if the process ends by itself, or with 128 plus the number of a signal that it does not handle.
 	// refused describes a call that cannot be simulated and may have caused the exit, or is empty.
 	Exited func(code int, refused string)

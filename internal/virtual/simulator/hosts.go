@@ -39,6 +39,7 @@ func (h *hosts) Kind() string                   { return virtual.Cluster }
 func (h *hosts) Nodes() []string                { return h.names }
 func (h *hosts) Host(node string) clusters.Host { return h.nodes[node] }
 func (h *hosts) Dial(_, to, port string) string { return h.Listen(to, port) }
+func (h *hosts) Links(string) []clusters.Link   { return nil }
 
 // HostName implements [clusters.Readdresser].
 func (h *hosts) HostName(node string) string {

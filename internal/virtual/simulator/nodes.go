@@ -220,7 +220,7 @@ func (t *test) start(name string, process clusters.Process) {
 	t.recording.ProcessStarts(name)
 	n.host.Start(kernel.Command{
 		Args: process.Argv, Env: n.withAssertions(), Dir: dir,
-		Variables: t.variables, Main: t.main,
+		Variables: t.variables, Main: t.main, Trace: process.Trace, Traced: t.followTrace(name),
 		Output: func(line string) {
 			n.print(line)
 			t.phases.Logged(name, line, !t.history.HasBegun(), 0)
