@@ -109,7 +109,7 @@ func (s *search) runAllRules(ctx, budget context.Context) error {
 func (c *conclusion) concludeRules() {
 	result := &c.ledger.result
 	c.blameRules()
-	if len(result.Rules) == 0 && len(result.Failures) == 0 && result.Calibration != nil {
+	if len(result.Rules) == 0 && len(result.Failures) == 0 && result.Calibration != nil && c.subject.Script == "" {
 		applies := func(rule rules.Rule) bool { return c.subject.WhyUntestable(rule) == "" }
 		result.RulesLeftOut = len(lists.Filter(rules.All, applies))
 	}

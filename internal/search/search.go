@@ -82,6 +82,10 @@ type Options struct {
 	// limit.
 	RulesBudget time.Duration
 
+	// Rule names the script that every test after the calibration plays, each with another seed. It may be that of a
+	// rule, a cell or a variation. If it is empty, the search chooses its tests.
+	Rule string
+
 	// Near replaces the calibration and the drawn tests by variants of the plan, which differ from it only in their seeds
 	// and in the times of their faults.
 	Near bool
@@ -132,6 +136,9 @@ type search struct {
 // in <runs>/explore. An error means that the search could not begin, continue or be recorded. After a violation such an
 // error is only a note of the result, because the violation counts.
 func Run(ctx context.Context, o Options) (*results.Exploration, error) {
+	if _, known := rules.Named(o.Rule); o.Rule != "" && !known {
+		return nil, harness.InvalidValue("rule", o.Rule, "a rule of checker rules --list")
+	}
 	ctx, stopAgent := sharedagent.With(ctx)
 	defer stopAgent()
 	ctx, releaseFiles := build.PinFiles(ctx)
@@ -298,6 +305,7 @@ func newSearch(o Options) *search {
 		Shard:     max(1, o.Shard),
 		Shards:    max(1, o.Shards),
 		OnlyRules: o.onlyRules,
+		Script:    o.Rule,
 		Rotation:  o.After.Next(),
 	})
 }

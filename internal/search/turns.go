@@ -80,6 +80,9 @@ func (d *driver) phases() []phase {
 			{source: d.repetitions.Varied(), isDue: oneIn(d.subject.Timing.TestsPerVariation), elections: cellElections},
 		}, rare),
 	}
+	if d.subject.Script != "" {
+		return []phase{{continues: afterRules.continues, main: []turn{{source: d.repetitions.Named(), isDue: always}}}}
+	}
 	return []phase{withRules, afterRules}
 }
 

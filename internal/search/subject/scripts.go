@@ -88,7 +88,7 @@ func (s *Subject) scriptWorkload() string {
 
 // AllowsScripts reports whether the options of the user allow the search to run scripts beside its drawn tests.
 func (s *Subject) AllowsScripts() bool {
-	return s.Tests == 0 && !s.Set.HasAny(plankey.ExcludesScripts)
+	return s.Tests == 0 && s.Script == "" && !s.Set.HasAny(plankey.ExcludesScripts)
 }
 
 // HasScripts reports whether a calibrated search runs scripts. They need a system that replaces its leader.

@@ -84,6 +84,8 @@ type Subject struct {
 	Shard, Shards int
 	// OnlyRules has the rules of a search that tests nothing else. It is nil in a search with drawn tests.
 	OnlyRules []rules.Rule
+	// Script names the script of all tests after the calibration. It is empty if the search chooses its tests.
+	Script string
 	// Rotation says what this search and the earlier ones of its series have tried. It may be nil.
 	Rotation *results.Rotation
 
