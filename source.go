@@ -1,5 +1,5 @@
 // Package capsize holds the source that the checker carries with it, so that an installed checker can build nodes,
-// mutants and programs for other platforms without a checkout.
+// simulators and programs for other platforms without a checkout.
 //
 // To test a system from Go, use package [github.com/capsize-raft/capsize/capsizetest] or
 // [github.com/capsize-raft/capsize/simulation].

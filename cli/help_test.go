@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -31,7 +30,7 @@ func printed(t *testing.T, line string) string {
 
 func TestTheHelpHasGroupsAndNoEmptyHeading(t *testing.T) {
 	order := regexp.MustCompile(`(?s)\nSearch:\n.*\nInspect:\n.*\nSet up:\n.*` +
-		`\nDevelop Capsize:\n  mutants .*  power .*  manual [^\n]*\n\nFlags:`)
+		`\nDevelop Capsize:\n  manual [^\n]*\n\nFlags:`)
 	if help := printed(t, "--help-all"); !order.MatchString(help) {
 		t.Errorf("the groups are not in order:\n%s", help)
 	}
@@ -82,7 +81,7 @@ func TestTheHelpShowsFewFlagsAndHelpAllEveryOne(t *testing.T) {
 			t.Errorf("the help shows %d of %d flags:\n%s", shown, total, short)
 		}
 	}
-	if help := printed(t, "--help"); strings.Contains(help, "mutants") {
+	if help := printed(t, "--help"); strings.Contains(help, developGroup) {
 		t.Errorf("the help lists the commands for developing Capsize:\n%s", help)
 	}
 }
@@ -129,18 +128,6 @@ func TestTheListsAreShortAndComplete(t *testing.T) {
 	}
 }
 
-func TestOnlyLongWorkIsAnnounced(t *testing.T) {
-	for budget, want := range map[time.Duration]string{time.Minute: "", 90 * time.Minute: "Testing 18 mutants may take 1h30m."} {
-		var out strings.Builder
-		cmd := &cobra.Command{Use: "power"}
-		cmd.SetErr(&out)
-		announceWork(cmd, 18, "mutant", budget)
-		if got, _, _ := strings.Cut(out.String(), " Ctrl-C"); got != want {
-			t.Errorf("%q, want %q", got, want)
-		}
-	}
-}
-
 func TestQuietDiscardsTheProgress(t *testing.T) {
 	for line, quiet := range map[string]bool{"run": false, "run -q": true, "--quiet run": true} {
 		cmd, flags, err := newRoot(new(harness.Status)).Find(strings.Fields(line))
@@ -183,7 +170,7 @@ func TestTheSameMistakeIsWrongUsageInEveryCommand(t *testing.T) {
 	}
 	lines := []string{"report", "shrink", "help zzz", "completion zzz", "nightly merge", "nightly bad.yaml", "regress", "regress --corpus .",
 		"serve --runs nowhere", "serve --runs empty --listen nonsense", "explore --budget -1s", "shrink --budget -1s",
-		"rules --budget -1s", "mutants --budget -1s", "power --budget -1s", "nightly --system raftnode --budget -1s"}
+		"rules --budget -1s", "nightly --system raftnode --budget -1s"}
 	for _, command := range []string{"check %", "report %", "shrink %", "export % out", "trace % n1", "nightly merge %"} {
 		lines = append(lines, strings.Replace(command, "%", "nowhere", 1), strings.Replace(command, "%", "empty", 1))
 	}

@@ -16,7 +16,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -136,8 +135,6 @@ func addCommands(root *cobra.Command, pod *jobs.Worker, status *harness.Status) 
 		newVersion(),
 	)
 	group(developGroup,
-		newMutants(status),
-		newPower(status),
 		newManual(),
 	)
 	root.SetCompletionCommandGroupID(setUp)
@@ -248,16 +245,6 @@ func newVersion() *cobra.Command {
 func announceBuilds(cmd *cobra.Command) {
 	line := &progress.Line{Out: progressTo(cmd, cmd.ErrOrStderr())}
 	cmd.SetContext(announce.To(cmd.Context(), func(text string) { line.Say(mask.Lines(text)) }))
-}
-
-// announceWork says how long a command may take before it starts, even with --quiet, if that is more than a few
-// minutes. what is the singular of the things that it tests.
-func announceWork(cmd *cobra.Command, count int, what string, budget time.Duration) {
-	if budget <= 10*time.Minute {
-		return
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "Testing %s may take %s. Ctrl-C stops; %s NAME tests only one.\n",
-		words.Plural(count, what), strings.TrimSuffix(budget.Round(time.Minute).String(), "0s"), cmd.CommandPath())
 }
 
 // shortenWords shortens what an error quotes from a huge input, and keeps the explanation that follows it.

@@ -18,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
@@ -193,9 +192,6 @@ func newJob(cmd *cobra.Command, o *workerOptions, d division) (*jobs.Job, error)
 			task.Args = append(task.Args, "--image="+plan.Image, "--kube-context=", "--kube-namespace=")
 		}
 		config = forwardConfiguration(&task, from)
-	}
-	if mutant := os.Getenv(self.MutantVariable); mutant != "" {
-		task.Env[self.MutantVariable] = mutant
 	}
 	if len(d.arguments) > 0 {
 		task.Args = slices.Concat(task.Args, []string{"--"}, d.arguments)

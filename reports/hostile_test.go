@@ -219,19 +219,16 @@ func TestHostileTextStaysTextInMarkdown(t *testing.T) {
 	}
 }
 
-func TestHostileTextStaysTextInTheMarkdownOfSearchesNightsAndMutants(t *testing.T) {
+func TestHostileTextStaysTextInTheMarkdownOfSearchesAndNights(t *testing.T) {
 	for _, text := range []string{hostile, restlessText} {
 		search := &results.Exploration{Verdict: "invalid", Name: text, Headline: text, Dir: text, Notes: []string{text}}
 		search.Failures = []results.Failure{{Kind: text, Title: text, Headline: text, Command: text, Run: &hostileRun(text).Run}}
 		failed := ran(text, text, text, results.Invalid, text, text)
 		failed.Search = text
 		night := &results.Night{Tests: []results.NightTest{failed}, Notes: []string{text}, Command: text, Compared: text}
-		found := Detection{Checker: text, Seeds: 1}
-		power := &Power{Seeds: 1, Mutants: []Mutant{{Name: text, Layer: text, About: text, Virtual: found, Real: found}}}
 		for _, write := range []func(io.Writer) error{
 			of(WriteSummary, search),
 			func(w io.Writer) error { return WriteSummary(w, night) },
-			func(w io.Writer) error { return WritePowerMarkdown(w, power) },
 		} {
 			var summary strings.Builder
 			if err := write(&summary); err != nil {

@@ -185,8 +185,7 @@ jobs:
         path: runs/lookalikes
         retention-days: 14
 
-  # Which deliberate bugs of the reference node do the checkers detect? The newest
-  # runs/power/*/index.html has the table and its history.
+  # Which deliberate bugs of the reference node do the checkers detect?
   power:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
@@ -194,20 +193,12 @@ jobs:
     - uses: actions/checkout@v7
     - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
-    - uses: actions/cache/restore@v6
-      with:
-        path: runs/power/*/power.json
-        key: power-${{ github.run_id }}
-        restore-keys: power-
-    - name: Mutants and correct variants
-      run: |
-        go build -o bin/ ./cmd/...
-        sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/checker power --real
-    - uses: actions/cache/save@v6
-      if: always()
-      with:
-        path: runs/power/*/power.json
-        key: power-${{ github.run_id }}-${{ github.run_attempt }}
+    - run: go build -o bin/ ./ci/power
+    - name: Mutants and correct variants in virtual time
+      run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/power
+    - name: The same with real processes
+      if: ${{ !cancelled() }}
+      run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" bin/power -real -runs runs/real
     - uses: actions/upload-artifact@v7
       if: always()
       with:
@@ -216,7 +207,8 @@ jobs:
           runs
           !runs/latest
           !runs/**/cluster
-          !runs/power/programs
+          !runs/**/power/source
+          !runs/**/power/raftnode
         retention-days: 14
 
   # The tests that do not fit into CI.

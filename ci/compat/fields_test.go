@@ -23,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // configurationKeys returns the keys of the files that users write, and the faults that a schedule can name.
@@ -78,7 +77,7 @@ func jsonFields(t *testing.T) []string {
 	lines := slices.Concat(
 		fieldsOf[harness.Judgement](t, "verdict.json"), fieldsOf[rundir.Facts](t, "run.json"),
 		fieldsOf[rundir.Digest](t, "digest.json"), fieldsOf[results.Night](t, "nightly.json"),
-		fieldsOf[reports.Power](t, "power.json"), fieldsOf[results.Comparison](t, "comparison.json"),
+		fieldsOf[results.Comparison](t, "comparison.json"),
 		fieldsOf[histories.Event](t, "history.jsonl"), fieldsOf[invariants.Event](t, "trace.jsonl"),
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),
 		fieldsOf[harness.SweepResult](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/commands/mutants"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 )
 
@@ -22,7 +22,7 @@ func TestAMissingFsyncIsDetectedWithoutACrash(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	mutant, err := corpus[0].Build(t.Context(), root, dir)
+	mutant, err := corpus[0].Build(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}

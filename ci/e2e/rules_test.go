@@ -11,8 +11,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/commands/mutants"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/results"
 )
@@ -68,10 +68,10 @@ func (m ruleMutant) systemFile(t *testing.T) string {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	if _, err := loaded[0].Build(t.Context(), root, dir); err != nil {
+	if _, err := loaded[0].Build(t.Context(), dir); err != nil {
 		t.Fatal(err)
 	}
-	file := copySystemFile(t, "internal/commands/mutants/raftnode.yaml", dir)
+	file := copySystemFile(t, "ci/internal/mutants/raftnode.yaml", dir)
 	if m.Sessions {
 		addSessions(t, file)
 	}

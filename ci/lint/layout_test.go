@@ -95,6 +95,8 @@ var mayImport = map[string][]string{
 
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
+	"ci/internal/mutants":      {"harness", "search", "virtual", "commands/corpus", "deploy/build", "run/plankey", "clusters/scratch"},
+	"ci/power":                 {"ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "run/plankey", "results"},
 	"ci/soak":                  {"harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
 	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/commands/mutants"
+	"github.com/capsize-raft/capsize/ci/internal/mutants"
 )
 
 var update = flag.Bool("update", false, "write the generated files anew")

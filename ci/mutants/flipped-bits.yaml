@@ -1,6 +1,5 @@
-# Flips a bit in a file of one node after the other.
+# Flips a bit in the snapshot of one node after the other.
 steps:
-  - {at: 4s, duration: 1s, fault: file, target: one, params: {kind: flip}}
-  - {at: 8s, duration: 1s, fault: file, target: one, params: {kind: flip}}
-  - {at: 12s, duration: 1s, fault: file, target: one, params: {kind: flip}}
-  - {at: 16s, duration: 1s, fault: file, target: one, params: {kind: flip}}
+  - {at: 2s, duration: 500ms, fault: file, target: n3, params: {kind: flip, files: "*.snap"}}
+  - {at: 4s, duration: 500ms, fault: file, target: n2, params: {kind: flip, files: "*.snap"}}
+  - {at: 6s, duration: 500ms, fault: file, target: n1, params: {kind: flip, files: "*.snap"}}

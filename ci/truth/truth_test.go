@@ -8,17 +8,13 @@ package truth
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"flag"
-	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -27,16 +23,17 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
+	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/commands/mutants"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -95,12 +92,19 @@ func testOf(rule rules.Rule) (harness.Plan, harness.RunOptions) {
 	return plan, harness.RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 
-// simulatedRules omits the rules that need a fault which the simulation of the reference node lacks.
-func simulatedRules() []rules.Rule {
+// simulatedRules omits the rules that need a fault which the reference node lacks in virtual time.
+func simulatedRules(t *testing.T) []rules.Rule {
+	plan := harness.DefaultPlan()
+	plan.Cluster = virtual.Cluster
+	described, err := harness.Describe(t.Context(), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
 	return lists.Filter(rules.All, func(rule rules.Rule) bool {
-		plan, options := testOf(rule)
-		_, err := options.NewSimulation(plan)
-		return err == nil
+		return lists.All(rule.Faults(), func(step schedule.Step) bool {
+			fault, _ := schedule.Named(step.Fault)
+			return described.Works(fault, fault.About().WithDefaults(step.Params))
+		})
 	})
 }
 
@@ -152,7 +156,7 @@ func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "mutants")); err != nil {
 		m := maker{t, root, dir, filepath.Join(t.TempDir(), "checker"), regexp.MustCompile(*onlyBugs)}
 		m.run(root, "go", "build", "-o", m.checker, "./cmd/checker")
-		m.simulateMutants(lists.Filter(slices.Sorted(maps.Keys(layers)), m.selected.MatchString))
+		t.Run("mutants", func(t *testing.T) { m.simulateMutants(t, corpus) })
 		m.simulateLibraries()
 	}
 	a := newAudit()
@@ -208,20 +212,34 @@ func (m maker) run(dir, program string, args ...string) []byte {
 }
 
 // simulateMutants keeps the first failed run of each mutant, and its test of one rule, which is often valid.
-func (m maker) simulateMutants(names []string) {
-	var power reports.Power
-	output := m.run(m.root, m.checker, append([]string{"power", "--json", "--seeds=4", "--runs=" + m.TempDir()}, names...)...)
-	if err := json.Unmarshal(output, &power); err != nil {
-		m.Fatalf("read the result of checker power: %v", err)
+func (m maker) simulateMutants(t *testing.T, corpus []mutants.Mutant) {
+	source := t.TempDir()
+	if err := mutants.WriteSource(t.Context(), corpus, source); err != nil {
+		t.Fatal(err)
 	}
-	simulated := simulatedRules()
-	for i, mutant := range power.Mutants {
-		command := cmp.Or(mutant.Virtual.Repeat, words.Shell(m.checker)+" simulate --seed="+strconv.Itoa(i+1))
-		place := fmt.Sprintf(" --runs=%s --name=%s", words.Shell(filepath.Join(m.dir, "mutants")), mutant.Name)
-		m.run(m.root, "sh", "-c", command+place)
-		// The test of a rule replaces the workload and the faults.
-		program, _, _ := strings.Cut(command, " simulate")
-		m.run(m.root, "sh", "-c", program+" simulate --seed=1 --rule="+simulated[i%len(simulated)].Name+place)
+	t.Chdir(source)
+	t.Cleanup(virtual.EndSimulators)
+	runs := filepath.Join(m.dir, "mutants")
+	scripts := simulatedRules(t)
+	for i, mutant := range corpus {
+		o := mutant.Search(false)
+		if !m.selected.MatchString(mutant.Name) || o.Plan.Cluster != virtual.Cluster {
+			continue
+		}
+		o.Plan.Seed, o.Plan.Runs = 1, t.TempDir()
+		o.Tests, o.Budget = 4, time.Minute
+		found, err := search.Run(t.Context(), o)
+		if err != nil {
+			t.Fatalf("%s: %v", mutant.Name, err)
+		}
+		if err := os.CopyFS(filepath.Join(runs, mutant.Name, "search"), os.DirFS(found.Latest)); err != nil {
+			t.Fatal(err)
+		}
+		plan, options := testOf(scripts[i%len(scripts)])
+		plan.Cluster, plan.NodeEnv, plan.Name, plan.Runs = virtual.Cluster, o.Plan.NodeEnv, mutant.Name, runs
+		if _, err := options.Run(t.Context(), plan); err != nil {
+			t.Fatalf("%s: %v", mutant.Name, err)
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ func copyReferenceNode(ctx context.Context, dir string) error {
 	if _, err := git(ctx, ".", "checkout-index", "--all", "--prefix", dir+"/"); err != nil {
 		return err
 	}
-	text, err := os.ReadFile("internal/commands/mutants/raftnode.yaml")
+	text, err := os.ReadFile("ci/internal/mutants/raftnode.yaml")
 	if err != nil {
 		return err
 	}

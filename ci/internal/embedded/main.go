@@ -32,7 +32,7 @@ var builtFromSource = []string{"./cmd/...", "./simulation/...", "./internal/virt
 var platforms = []string{"linux", "darwin", "windows"}
 
 // dataFiles match the files that the checker reads from its source, although no package embeds them.
-var dataFiles = []string{"go.mod", "go.sum", "LICENSE", "action.yml", "ci/mutants/*.patch"}
+var dataFiles = []string{"go.mod", "go.sum", "LICENSE", "action.yml"}
 
 func main() {
 	log.SetFlags(0)

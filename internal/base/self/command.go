@@ -11,9 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
-// MutantVariable selects a mutant of the reference node, in a program that was built with several.
-const MutantVariable = "RAFTNODE_MUTANT"
-
 // Command returns the command that starts this program from any directory. For "go run" it works in a directory of the
 // module only.
 var Command = sync.OnceValue(func() string {
@@ -22,11 +19,7 @@ var Command = sync.OnceValue(func() string {
 		return "checker"
 	}
 	info, _ := debug.ReadBuildInfo()
-	command := invocation(file, info, exec.LookPath)
-	if mutant := os.Getenv(MutantVariable); mutant != "" {
-		return MutantVariable + "=" + words.Shell(mutant) + " " + command
-	}
-	return command
+	return invocation(file, info, exec.LookPath)
 })
 
 func invocation(file string, info *debug.BuildInfo, lookPath func(string) (string, error)) string {

@@ -1,4 +1,4 @@
-// Package corpus reads a directory that has one file for each case, such as the mutants or the known bugs.
+// Package corpus reads a directory that has one file for each case, such as the known bugs.
 package corpus
 
 import (

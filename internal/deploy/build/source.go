@@ -78,14 +78,8 @@ func unpackSource(parent string) (root string, err error) {
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	fresh := filepath.Join(work.Path, "source")
-	for name, data := range files {
-		path := filepath.Join(fresh, filepath.FromSlash(name))
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return "", err
-		}
-		if err := os.WriteFile(path, data, 0o644); err != nil {
-			return "", err
-		}
+	if err := WriteSource(fresh); err != nil {
+		return "", err
 	}
 	if err := os.Rename(fresh, root); err != nil {
 		if _, missing := os.Stat(root); missing != nil { // otherwise another checker was faster
@@ -93,6 +87,24 @@ func unpackSource(parent string) (root string, err error) {
 		}
 	}
 	return root, nil
+}
+
+// WriteSource writes the embedded source to a directory, which [SourceRoot] then takes for a checkout.
+func WriteSource(dir string) error {
+	files, err := embeddedSource()
+	if err != nil {
+		return err
+	}
+	for name, data := range files {
+		path := filepath.Join(dir, filepath.FromSlash(name))
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return err
+		}
+		if err := os.WriteFile(path, data, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // embeddedSource returns the files that this program carries, by their paths in a checkout.

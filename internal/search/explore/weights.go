@@ -1,7 +1,7 @@
 package explore
 
 // This file has the probabilities of a search, in one table for each subject. In a list, a value that appears twice is
-// drawn twice as often. Any change gives most seeds another test, so measure it with "checker power --blind".
+// drawn twice as often. Any change gives most seeds another test, so measure it with "go run ./ci/power -blind".
 
 // odds are a probability of n in m cases.
 type odds struct{ n, m int }

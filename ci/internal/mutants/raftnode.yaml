@@ -1,5 +1,5 @@
 # The reference node as a user would describe a system: requests over HTTP and a status, but no trace, no digest of its
-# state and no sessions. checker power --black-box copies this file beside a mutant's program.
+# state and no sessions. ci/power -black-box copies this file beside a mutant's program.
 name: raftnode-by-file
 files:
   - {from: ./raftnode, to: raftnode}

@@ -10,15 +10,14 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/self"
 )
 
-// selector is the environment variable that selects the mutant of a program with several.
-const selector = self.MutantVariable
+// Selector is the environment variable that selects the mutant of a program with several.
+const Selector = "RAFTNODE_MUTANT"
 
 // combination is a source tree with several mutants, so that one build serves all of them. Each changed function
 // exists once for each mutant, and the selected one is called. A change that cannot be selected at run time, such as
-// that of a constant, needs a source tree of its own.
+// that of a constant, cannot be combined.
 type combination struct {
 	mutants []string
 	files   map[string]*combined
@@ -176,25 +175,26 @@ func (c *combination) sources() map[string][]byte {
 	return sources
 }
 
-// selected returns the file with the variable that the changed functions of a package read. A program without a
-// selected mutant ends at once, since it would be a correct node that is taken for a mutant.
+// selected returns the file with the variable that the changed functions of a package read. Without the selector the
+// package is unchanged, as the checker needs it. An unknown name ends the program, because a correct node would
+// otherwise be taken for a mutant.
 func (c *combination) selected(name string) []byte {
 	return fmt.Appendf(nil, `package %s
 
-import "os"
+import (
+	"os"
+	"slices"
+)
 
 var selectedMutant = func() string {
 	name := os.Getenv(%q)
-	for _, known := range %#v {
-		if name == known {
-			return name
-		}
+	if name != "" && !slices.Contains(%#v, name) {
+		os.Stderr.WriteString("this program does not have the mutant " + name + "\n")
+		os.Exit(64)
 	}
-	os.Stderr.WriteString("this program has several mutants of the reference node: set %s to the name of one\n")
-	os.Exit(64)
-	return ""
+	return name
 }()
-`, name, selector, c.mutants, selector)
+`, name, Selector, c.mutants)
 }
 
 // edit replaces a part of a file.

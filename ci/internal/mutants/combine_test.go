@@ -84,17 +84,19 @@ func TestOneProgramHasSeveralMutants(t *testing.T) {
 	}
 	for mutant, want := range map[string]string{
 		"double": "2 <nil> 4 3", "fails": "0 no 4 3", "last": "1 <nil> 5 3", "counts": "2 <nil> 4 3",
+		"": "1 <nil> 4 3",
 	} {
 		run := exec.CommandContext(t.Context(), program)
-		run.Env = append(os.Environ(), environment(mutant))
+		run.Env = append(os.Environ(), Selector+"="+mutant)
 		if out, err := run.CombinedOutput(); err != nil || strings.TrimSpace(string(out)) != want {
 			t.Errorf("%s prints %s (%v), want %s", mutant, out, err, want)
 		}
 	}
-	alone := exec.CommandContext(t.Context(), program)
-	out, err := alone.CombinedOutput()
-	if exited := new(exec.ExitError); !errors.As(err, &exited) || exited.ExitCode() != 64 || !strings.Contains(string(out), selector) {
-		t.Errorf("without a mutant the program prints %s (%v)", out, err)
+	unknown := exec.CommandContext(t.Context(), program)
+	unknown.Env = append(os.Environ(), Selector+"=other")
+	out, err := unknown.CombinedOutput()
+	if exited, is := errors.AsType[*exec.ExitError](err); !is || exited.ExitCode() != 64 {
+		t.Errorf("with an unknown mutant the program prints %s (%v)", out, err)
 	}
 }
 

@@ -110,6 +110,9 @@ func patched(t *testing.T, root string, patch []byte) map[string]string {
 	return copies
 }
 
+// directories has the sets of mutants below ci/mutants.
+var directories = []string{".", "unseen", "further", "rules", "production", "field"}
+
 func TestEveryMutantCompiles(t *testing.T) {
 	testenv.Slow(t)
 	root, err := filepath.Abs(filepath.Join("..", "..", ".."))
@@ -117,7 +120,7 @@ func TestEveryMutantCompiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	var all []Mutant
-	for _, dir := range []string{".", "unseen", "further", "rules", "production", "field"} {
+	for _, dir := range directories {
 		loaded, err := Load(filepath.Join(root, "ci", "mutants", dir), nil)
 		if err != nil {
 			t.Fatal(err)

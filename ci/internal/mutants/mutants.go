@@ -1,14 +1,14 @@
-// Package mutants runs mutation tests. It adds one deliberate bug at a time to the reference node,
-// and measures whether and how fast a checker detects it.
+// Package mutants reads the deliberate bugs of the reference node, and writes copies of the source that have them.
 //
-// A mutant is a file in ci/mutants: a header of "Key: value" lines, followed by a patch, which is
-// applied to a copy of the source. So the node has no code for its mutants.
+// A mutant is a file in ci/mutants: a header of "Key: value" lines, followed by a patch. So the node has no code for
+// its mutants.
 package mutants
 
 import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -17,7 +17,14 @@ import (
 	"strconv"
 	"strings"
 
+	"go.yaml.in/yaml/v4"
+
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/corpus"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // Mutant is one deliberate bug, or a correct variant.
@@ -33,8 +40,57 @@ type Mutant struct {
 	Nemesis  []string // faults that reveal it
 	Schedule string   // file in the same directory, if random faults do not reveal it
 	Groups   int      // the number of Raft groups that reveals it; 0: one
+	Rule     string   // whose script reveals it; it replaces the workload and the faults
+	Keys     string   // further keys of the plan that reveals it, as a mapping in YAML
 	Needs    string   // what detection requires, if CaughtBy is empty
 	Patch    []byte
+}
+
+// These are the values of [Mutant].Visible.
+const (
+	ToClients = "clients"
+	ToTraces  = "traces"
+	ToStates  = "states"
+)
+
+// Search returns a search for the mutant in virtual time, without a budget. It needs the source of [WriteSource] as its
+// working directory. Unless it is blind, its tests are those that the header describes.
+func (m *Mutant) Search(isBlind bool) search.Options {
+	plan := harness.DefaultPlan()
+	plan.Name = m.Name
+	plan.Cluster = virtual.Cluster
+	plan.NodeEnv = []string{Selector + "=" + m.Name}
+	if isBlind {
+		return search.Options{Plan: plan}
+	}
+	keys, _ := m.applyKeys(&plan) // Load has tried that.
+	if m.Rule != "" {
+		return search.Options{Plan: plan.WithGiven(plan.Given().With(keys...)), Rule: m.Rule}
+	}
+	plan.Workload = m.Workload
+	plan.Nemesis = m.Nemesis
+	plan.Schedule = m.Schedule
+	plan.Groups = max(m.Groups, 1)
+	if slices.Contains(m.CaughtBy, faultspec.ProbeLimits) { // The checker has the name of its probe.
+		plan.ProbeFaults = []string{faultspec.ProbeLimits}
+	}
+	return search.Options{Plan: plan.WithGiven(plan.Given().With(keys...).With(plankey.Workload, plankey.Nemesis))}
+}
+
+// applyKeys sets the further keys of the header in a plan, and returns them.
+func (m *Mutant) applyKeys(plan *harness.Plan) (keys []*plankey.Key, err error) {
+	var values map[string]any
+	if err := errors.Join(yaml.Unmarshal([]byte(m.Keys), &values), yaml.Unmarshal([]byte(m.Keys), plan)); err != nil {
+		return nil, err
+	}
+	for name := range values {
+		key := plankey.Named(name)
+		if key == nil {
+			return nil, fmt.Errorf("a plan has no key %q", name)
+		}
+		keys = append(keys, key)
+	}
+	return keys, nil
 }
 
 // Expected reports whether the mutant must be detected.
@@ -54,8 +110,8 @@ func read(path string) (Mutant, error) {
 	if err != nil {
 		return mutant, fmt.Errorf("load mutant %s: %w", path, err)
 	}
-	mutant.Visible = cmp.Or(mutant.Visible, toClients)
-	if visible := []string{toClients, toTraces, toStates}; !slices.Contains(visible, mutant.Visible) {
+	mutant.Visible = cmp.Or(mutant.Visible, ToClients)
+	if visible := []string{ToClients, ToTraces, ToStates}; !slices.Contains(visible, mutant.Visible) {
 		return mutant, fmt.Errorf("load mutant %s: Visible-to: %q: want one of %s", path, mutant.Visible,
 			strings.Join(visible, ", "))
 	}
@@ -121,11 +177,18 @@ func (m *Mutant) set(key, value string) error {
 		if m.Groups, err = strconv.Atoi(value); err != nil || m.Groups < 1 {
 			return fmt.Errorf("header key Groups: %q: want a number from 1", value)
 		}
+	case "Rule":
+		m.Rule = value
+	case "Plan":
+		m.Keys = value
+		if _, err := m.applyKeys(new(harness.Plan)); err != nil {
+			return fmt.Errorf("header key Plan: %w", err)
+		}
 	case "Needs":
 		m.Needs = value
 	default:
 		return fmt.Errorf("header key %q: want Breaks, Correct, Layer, Source, Visible-to, Caught-by, Workload, "+
-			"Nemesis, Schedule, Groups or Needs", key)
+			"Nemesis, Schedule, Groups, Rule, Plan or Needs", key)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
 const sample = `Breaks: reads are answered without asking anybody
@@ -37,14 +38,45 @@ func TestAMutantIsAHeaderAndAPatch(t *testing.T) {
 
 func TestAMutantNeedsCheckersOrAReason(t *testing.T) {
 	for name, text := range map[string]string{
-		"no patch":       strings.Split(sample, "---")[0],
-		"unknown key":    "Colour: red\n" + sample,
-		"not key: value": "hello\n" + sample,
-		"no Breaks":      strings.Replace(sample, "Breaks", "Source", 1),
-		"no promise":     strings.Replace(sample, "Caught-by", "Source", 1),
+		"no patch":              strings.Split(sample, "---")[0],
+		"unknown key":           "Colour: red\n" + sample,
+		"not key: value":        "hello\n" + sample,
+		"unknown key of a plan": "Plan: {colour: red}\n" + sample,
+		"no Breaks":             strings.Replace(sample, "Breaks", "Source", 1),
+		"no promise":            strings.Replace(sample, "Caught-by", "Source", 1),
 	} {
 		if _, err := parse("m", []byte(text)); err == nil {
 			t.Errorf("%s: accepted", name)
+		}
+	}
+}
+
+func TestEveryHeaderDescribesAValidSearch(t *testing.T) {
+	corpus, err := Load(filepath.Join("..", "..", "mutants"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range corpus {
+		o := m.Search(false)
+		if err := o.Plan.Validate(); err != nil {
+			t.Errorf("%s: %v", m.Name, err)
+		}
+		if _, known := rules.Named(o.Rule); o.Rule != "" && !known {
+			t.Errorf("%s: there is no script %s", m.Name, o.Rule)
+		}
+	}
+}
+
+func TestTheMutantsOfEachDirectoryShareOneProgram(t *testing.T) {
+	testenv.Slow(t)
+	root := filepath.Join("..", "..", "..")
+	for _, dir := range directories {
+		corpus, err := Load(filepath.Join(root, "ci", "mutants", dir), nil)
+		if err == nil {
+			_, err = combine(t.Context(), corpus, root)
+		}
+		if err != nil {
+			t.Error(err)
 		}
 	}
 }
@@ -57,7 +89,7 @@ func TestAMutantBuilds(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := filepath.Join(t.TempDir(), "new")
-	program, err := corpus[0].Build(t.Context(), root, dir)
+	program, err := corpus[0].Build(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}

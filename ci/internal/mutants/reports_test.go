@@ -3,7 +3,6 @@ package mutants
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -105,47 +103,23 @@ func isRight(t *testing.T, report *reports.Run, event string) bool {
 
 var listOfNodes = regexp.MustCompile(`\(n\d[^)]*\)|n\d((,| and| or| \|)? n\d)+`)
 
-// correct is the name of a mutant without a change, by which a program with several mutants runs the correct node.
-const correct = "correct"
-
-// writeBlackBox writes a module with the node and all mutants of a directory, and returns its system file. The setting
-// mutant selects that of [faultyNode].
+// writeBlackBox writes the source with all mutants of a directory, and returns its system file. The setting mutant
+// selects the mutant of [faultyNode].
 func writeBlackBox(t *testing.T, mutants, dir string) (systemFile string) {
-	root, rootErr := build.SourceRoot()
-	corpus, corpusErr := Load(mutants, nil)
-	if err := errors.Join(rootErr, corpusErr); err != nil {
+	corpus, err := Load(mutants, nil)
+	if err != nil {
 		t.Fatal(err)
-	}
-	patches := map[string]map[string][]byte{correct: nil}
-	for _, m := range corpus {
-		var err error
-		if patches[m.Name], err = m.patched(t.Context(), root); err != nil {
-			t.Fatal(err)
-		}
-	}
-	trees := distribute(root, patches, sortedKeys(patches), &builds{rejected: make(map[string]error)})
-	if len(trees) != 1 || len(trees[0].mutants) != len(patches) {
-		t.Fatal("the mutants do not fit into one program")
 	}
 	dir = filepath.Join(dir, "source")
-	problems := []error{os.RemoveAll(dir)}
-	for _, part := range append([]string{"internal/base"}, nodeSource...) {
-		problems = append(problems, os.CopyFS(filepath.Join(dir, part), os.DirFS(filepath.Join(root, part))))
-	}
-	texts := trees[0].files
-	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(filepath.Join(root, name))
-		problems = append(problems, err)
-		texts[name] = text
-	}
-	texts["raftnode.yaml"] = fmt.Appendf(bytes.Replace(blackBox, []byte("vary:\n"), []byte("vary:\n  mutant: [correct]\n"), 1),
-		"package: ./cmd/raftnode\nenv: {%s: '{{if eq .Node %q}}{{.Setting \"mutant\"}}{{else}}correct{{end}}'}\n",
-		selector, faultyNode)
-	for name, text := range texts {
-		problems = append(problems, os.WriteFile(filepath.Join(dir, name), text, 0o644))
-	}
-	if err := errors.Join(problems...); err != nil {
+	if err := WriteSource(t.Context(), append(corpus, Mutant{Name: "correct"}), dir); err != nil {
 		t.Fatal(err)
 	}
-	return filepath.Join(dir, "raftnode.yaml")
+	text := fmt.Appendf(bytes.Replace(BlackBox, []byte("vary:\n"), []byte("vary:\n  mutant: [correct]\n"), 1),
+		"package: ./cmd/raftnode\nenv: {%s: '{{if eq .Node %q}}{{.Setting \"mutant\"}}{{else}}correct{{end}}'}\n",
+		Selector, faultyNode)
+	systemFile = filepath.Join(dir, "raftnode.yaml")
+	if err := os.WriteFile(systemFile, text, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return systemFile
 }

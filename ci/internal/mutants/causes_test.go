@@ -5,22 +5,21 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -28,34 +27,20 @@ import (
 // CAPSIZE_SEED is the first seed. CAPSIZE_MUTANT_RUNS names a directory that keeps the runs for the next measurement.
 func TestLikelyCausesNameTheLayerOfEachMutant(t *testing.T) {
 	testenv.Nightly(t)
-	root, err := build.SourceRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	corpus, err := Load(filepath.Join(root, "ci", "mutants"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	corpus := enterSource(t, ".")
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("CAPSIZE_SEED"), "1"), 10, 64)
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := cmp.Or(os.Getenv("CAPSIZE_MUTANT_RUNS"), t.TempDir())
-	build := sync.OnceValues(func() (*builds, error) {
-		return buildAll(t.Context(), corpus, root, filepath.Join(dir, "programs"), false)
-	})
 	var traced, untraced causeScore
 	for _, m := range corpus {
-		if m.Correct != "" || !m.Expected() || m.realOnly() || m.Layer == "groups" { // no cause names that layer
+		if m.Correct != "" || !m.Expected() || m.Layer == "groups" { // no cause names that layer
 			continue
 		}
 		runs := filepath.Join(dir, strconv.FormatUint(seed, 10), m.Name)
 		if _, err := os.Stat(runs); err != nil {
-			built, err := build()
-			if err != nil {
-				t.Fatal(err)
-			}
-			saveFailures(t, built, &m, seed, runs)
+			saveFailures(t, &m, seed, runs)
 		}
 		failures := savedFailures(t, runs)
 		if len(failures) > 0 {
@@ -71,31 +56,32 @@ func TestLikelyCausesNameTheLayerOfEachMutant(t *testing.T) {
 	}
 }
 
-// saveFailures writes the directory of a mutant's first failing seed. If clients can see the mutant, it continues until
-// a seed fails without traces, too.
-func saveFailures(t *testing.T, built *builds, m *Mutant, seed uint64, runs string) {
-	const seeds, maxFailures = 100, 8
-	if err := cmp.Or(built.rejected[m.Name], os.MkdirAll(runs, 0o755)); err != nil {
+// saveFailures keeps the first failed run of a search for a mutant. If clients can see the mutant, further searches
+// follow until a run fails without traces too.
+func saveFailures(t *testing.T, m *Mutant, seed uint64, runs string) {
+	const maxSearches = 4
+	if err := os.MkdirAll(runs, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	for end, failed := seed+seeds, 0; seed < end && failed < maxFailures; failed++ {
-		swept, _, err := built.simulate(t.Context(), m, seed, end-seed)
-		if err != nil {
-			t.Fatal(err)
-		}
-		at := slices.IndexFunc(swept.Findings, func(f harness.Finding) bool { return f.Status == harness.StatusInvalid })
-		if at < 0 {
+	for nth := range uint64(maxSearches) {
+		o := m.Search(false)
+		if o.Plan.Cluster != virtual.Cluster {
 			return
 		}
-		found := swept.Findings[at]
-		seed = found.Seed + 1
-		command := exec.CommandContext(t.Context(), built.checker(m.Name), append(m.arguments(found.Seed), "--runs="+runs,
-			"--name="+strconv.Itoa(failed))...)
-		command.Dir, command.Env = runs, []string{environment(m.Name), "GOMAXPROCS=1"}
-		if out, err := command.CombinedOutput(); command.ProcessState.ExitCode() != int(harness.StatusInvalid) {
-			t.Fatalf("%s: seed %d is invalid in a sweep, but not by itself: %v\n%s", m.Name, found.Seed, err, out)
+		o.Plan.Seed, o.Plan.Runs = seed+nth, t.TempDir()
+		o.Tests, o.Budget = 30, time.Minute
+		found, err := search.Run(t.Context(), o)
+		if err != nil {
+			t.Fatalf("%s: %v", m.Name, err)
 		}
-		if saved := savedFailures(t, runs); m.Visible != toClients || withoutTraces(t.Context(), saved[len(saved)-1]) != nil {
+		if len(found.Failures) == 0 {
+			return
+		}
+		run := found.Failures[0].Run
+		if err := os.CopyFS(filepath.Join(runs, strconv.FormatUint(nth, 10)), os.DirFS(run.Dir)); err != nil {
+			t.Fatal(err)
+		}
+		if m.Visible != ToClients || withoutTraces(t.Context(), reports.RunOf(run)) != nil {
 			return
 		}
 	}
@@ -103,7 +89,7 @@ func saveFailures(t *testing.T, built *builds, m *Mutant, seed uint64, runs stri
 
 // savedFailures reads the first and the last of the runs that saveFailures wrote.
 func savedFailures(t *testing.T, runs string) (all []*reports.Run) {
-	paths, _ := filepath.Glob(filepath.Join(runs, "[0-9]", "[0-9]*", "verdict.json")) // the pattern is valid
+	paths, _ := filepath.Glob(filepath.Join(runs, "[0-9]", "verdict.json")) // the pattern is valid
 	if len(paths) > 2 {
 		paths = []string{paths[0], paths[len(paths)-1]}
 	}

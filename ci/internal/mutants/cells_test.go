@@ -1,14 +1,15 @@
 package mutants
 
 import (
-	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // mutantOfCell has, for each cell that a short search plays first, a mutant that the script of the cell must find.
@@ -48,50 +49,48 @@ var mutantOfCell = map[string]string{
 	"forward.committed.new-leader":            "forwarded-replies-out-of-step",
 }
 
-// needsMoreSeeds has the cells whose first three seeds are mostly undecided, or miss their mutant.
-var needsMoreSeeds = map[string]bool{
-	"take-snapshot.overtaken.node-restart": true, "add-member.appended.new-leaders": true,
-	"send-snapshot.installing.node-power": true, "send-snapshot.installing.node-restart": true,
-}
-
-// buildFieldMutants builds the correct node, and the mutants that were written from public bug reports.
-func buildFieldMutants(t *testing.T) *builds {
-	root, err := build.SourceRoot()
+// enterSource loads the mutants of a directory below ci/mutants, and makes their source the working directory.
+func enterSource(t *testing.T, dir string) []Mutant {
+	dir, err := filepath.Abs(filepath.Join("..", "..", "mutants", dir))
 	if err != nil {
 		t.Fatal(err)
 	}
-	corpus, err := Load(filepath.Join(root, "ci", "mutants", "field"), nil)
+	corpus, err := Load(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	built, err := buildAll(t.Context(), append(corpus, Mutant{Name: correct}), root, t.TempDir(), false)
-	if err != nil {
+	source := t.TempDir()
+	if err := WriteSource(t.Context(), corpus, source); err != nil {
 		t.Fatal(err)
 	}
-	return built
+	t.Chdir(source)
+	t.Cleanup(virtual.EndSimulators)
+	return corpus
 }
 
 func TestEachLikelyCellIsValidForTheCorrectNodeAndFindsItsMutant(t *testing.T) {
 	testenv.Nightly(t)
-	built := buildFieldMutants(t)
+	enterSource(t, "field")
 	play := func(cell, mutant string, want harness.Status) {
-		seeds := "--seeds=3"
-		if needsMoreSeeds[cell] {
-			seeds = "--seeds=20"
+		o := (&Mutant{Name: mutant, Rule: cell}).Search(false)
+		o.Plan.Seed, o.Plan.Runs = 1, t.TempDir()
+		o.Tests, o.Budget = 20, time.Hour
+		if want == harness.StatusValid {
+			o.Tests = 5
 		}
-		command := exec.CommandContext(t.Context(), built.checker(mutant), "simulate", "--rule="+cell, "--seed=1",
-			seeds, "--runs="+t.TempDir())
-		command.Env = []string{environment(mutant)}
-		out, err := command.CombinedOutput()
-		if command.ProcessState.ExitCode() != int(want) {
-			t.Errorf("%s with the mutant %q: %v, want %s\n%s", cell, mutant, err, want, out)
+		found, err := search.Run(t.Context(), o)
+		if err != nil {
+			t.Fatalf("%s: %v", cell, err)
+		}
+		if found.Status != int(want) {
+			t.Errorf("%s with the mutant %q: %s, want %s: %s", cell, mutant, found.Verdict, want, found.Headline)
 		}
 	}
 	for _, rule := range rules.Cells() {
 		if !rule.Cell.IsLikely {
 			continue
 		}
-		play(rule.Name, correct, harness.StatusValid)
+		play(rule.Name, "", harness.StatusValid)
 		if mutant, has := mutantOfCell[rule.Name]; has {
 			play(rule.Name, mutant, harness.StatusInvalid)
 		} else {

@@ -1,0 +1,3 @@
+# A node misses the snapshots of all groups.
+steps:
+  - {at: 1s, duration: 2s, fault: kill, target: n1}
