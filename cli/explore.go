@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"math"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,16 +12,28 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // maxShrink bounds the default of --shrink.
 const maxShrink = 5 * time.Minute
 
+// noBudget is the budget of a search that only the number of its tests ends.
+const noBudget = 1000 * time.Hour
+
+// searchFlags are the flags of explore and simulate that are no keys of a plan.
+type searchFlags struct {
+	options search.Options
+	workers workerOptions
+	seeds   uint64
+}
+
 func newExplore(pod *jobs.Worker, status *harness.Status) *cobra.Command {
-	var options search.Options
-	workers := &workerOptions{pod: pod}
+	f := new(searchFlags)
+	f.workers.pod = pod
 	cmd := &cobra.Command{
 		Use:   "explore",
 		Short: "Search for bugs with many different tests",
@@ -48,53 +61,72 @@ wrong usage.`,
   checker explore --system etcd --budget 1h --collect --seed 7 --shard 2/4`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := completeExploration(cmd, workers, &options); err != nil {
+			if err := f.complete(cmd); err != nil {
 				return err
 			}
-			to, err := webhook(cmd)
+			plan, err := resolve(cmd)
 			if err != nil {
 				return err
 			}
-			if workers.count == 0 && pod == nil {
-				done, err := inNamespace(cmd, &options.Plan, to, status)
-				if done || err != nil {
-					return err
-				}
-			}
-			return explore(cmd, workers, options, func(e *results.Exploration) { notifyResult(cmd, to, e) }, status)
+			return f.explore(cmd, plan, status)
 		},
 	}
-	f := cmd.Flags()
-	f.IntVar(&options.Tests, "variants", 0,
+	f.addTo(cmd, 10*time.Minute, 0)
+	return cmd
+}
+
+// addTo adds the flags of a search and of its plan to a command. If shrink is 0, its default follows the budget.
+func (f *searchFlags) addTo(cmd *cobra.Command, budget, shrink time.Duration) {
+	all, options := cmd.Flags(), &f.options
+	all.Uint64Var(&f.seeds, "seeds", 0, "number of tests (default: as many as the budget allows)")
+	all.StringVar(&options.Rule, "rule", "", "play only the script of this rule, once or with each of --seeds")
+	all.IntVar(&options.Tests, "variants", 0,
 		"with the --config of a run: run this many tests that differ from it only in their seeds and times")
-	f.DurationVar(&options.Shrink, "shrink", 0,
-		"extra time for repeating and shrinking failures; 0 for none (default: the budget, at most 5m)")
+	shrinkUsage := "extra time for repeating and shrinking failures; 0 for none"
+	if shrink == 0 {
+		shrinkUsage += " (default: the budget, at most 5m)"
+	}
+	all.DurationVar(&options.Shrink, "shrink", shrink, shrinkUsage)
+	all.StringVar(&options.Base, "base", "",
+		"in virtual time: Git commit since which lines count as changed (default: the merge base with the main branch)")
 	// Only checker nightly passes these flags, to the searches that it starts.
-	f.Func("after", "file with the rotation of earlier searches", func(file string) error {
+	all.Func("after", "file with the rotation of earlier searches", func(file string) error {
 		options.After = new(results.Rotation)
 		return rundir.ReadJSON(file, options.After)
 	})
-	f.BoolVar(&options.NewSeedsOnly, "new-seeds", false, "with --variants: keep the seed of the run in none of them")
-	f.Lookup("after").Hidden = true
-	f.Lookup("new-seeds").Hidden = true
+	all.BoolVar(&options.NewSeedsOnly, "new-seeds", false, "with --variants: keep the seed of the run in none of them")
+	all.Lookup("after").Hidden = true
+	all.Lookup("new-seeds").Hidden = true
 	addJSONFlag(cmd, "print the result as JSON")
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	hideSearchedDefaults(cmd)
 	shared := sharedFlags{
-		budget: &options.Budget, parallel: &options.Parallel, collect: &options.Collect, workers: workers,
+		budget: &options.Budget, parallel: &options.Parallel, collect: &options.Collect, workers: &f.workers,
 	}
-	shared.addTo(cmd, 10*time.Minute)
-	cmd.MarkFlagsMutuallyExclusive("variants", "workers")
-	return cmd
+	shared.addTo(cmd, budget)
+	for _, other := range []string{"workers", "seeds", "rule"} {
+		cmd.MarkFlagsMutuallyExclusive("variants", other)
+	}
 }
 
-// explore runs a search, and shows its result.
-func explore(
-	cmd *cobra.Command, workers *workerOptions, options search.Options, notify func(*results.Exploration),
-	status *harness.Status,
-) error {
+// explore runs the search of a plan, and shows its result.
+func (f *searchFlags) explore(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
+	if f.options.Base != "" && plan.Cluster != virtual.Cluster {
+		return &harness.UsageError{Reason: "--base has no effect without --cluster virtual: omit it"}
+	}
+	to, err := webhook(cmd)
+	if err != nil {
+		return err
+	}
+	workers, options := &f.workers, f.options
+	options.Plan = plan
+	if workers.count == 0 && workers.pod == nil {
+		if done, err := inNamespace(cmd, &options.Plan, to, status); done || err != nil {
+			return err
+		}
+	}
 	setProgress(cmd, &options)
 	if options.After == nil && workers.count == 0 && workers.pod == nil { // a night has mentioned it
 		mentionServe(cmd, options.Plan.Runs, options.Budget)
@@ -108,7 +140,7 @@ func explore(
 	}
 	result.Notes = append(result.Notes, nightly.Recognize(options.Plan.Runs, result)...)
 	*status = harness.Status(result.Status)
-	notify(result)
+	notifyResult(cmd, to, result)
 	return showExploration(cmd, result)
 }
 
@@ -151,27 +183,45 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options
 	})
 }
 
-// completeExploration validates the flags of explore, and adds the plan to the options.
-func completeExploration(cmd *cobra.Command, workers *workerOptions, o *search.Options) error {
-	shard, err := workers.part()
+// complete validates the flags, and derives the other options from them, except for the plan.
+func (f *searchFlags) complete(cmd *cobra.Command) error {
+	o, hasFlag := &f.options, cmd.Flags().Changed
+	shard, err := f.workers.part()
 	if err != nil {
 		return err
 	}
 	if err := validateExploration(o); err != nil {
 		return err
 	}
-	if !cmd.Flags().Changed("shrink") {
-		o.Shrink = min(o.Budget, maxShrink)
+	if !hasFlag("shrink") {
+		o.Shrink = cmp.Or(o.Shrink, min(o.Budget, maxShrink))
 	}
 	if o.Tests < 0 {
 		return harness.InvalidValue("--variants", o.Tests, "a number of tests, such as 100")
 	}
 	o.Near = o.Tests > 0
-	o.TriesAllRules = !cmd.Flags().Changed("budget")
+	o.TriesAllRules = !hasFlag("budget")
 	o.Shard, o.Shards = shard.Nth, shard.Of
-	plan, err := resolve(cmd)
-	o.Plan = plan
-	return err
+	for _, key := range plankey.All {
+		isOfScript := key.Is(plankey.ChoosesFaults) || key == plankey.TimeLimit
+		if o.Rule != "" && isOfScript && hasFlag(key.Name) {
+			return &harness.UsageError{Reason: "the script of --rule chooses its faults and its time: omit --" + key.Name}
+		}
+	}
+	switch {
+	case hasFlag("seeds") && (f.seeds == 0 || f.seeds > math.MaxInt32):
+		return harness.InvalidValue("seeds", f.seeds, "1 or more")
+	case hasFlag("seeds") && int(f.seeds) < shard.Nth:
+		return harness.InvalidValue("seeds", f.seeds, "at least one for each part of --shard")
+	case hasFlag("seeds"):
+		o.Tests = (int(f.seeds)-shard.Nth)/shard.Of + 1
+	case o.Rule != "" && !hasFlag("budget"):
+		o.Tests = 1
+	}
+	if o.Tests > 0 && !o.Near && !hasFlag("budget") {
+		o.Budget = noBudget
+	}
+	return nil
 }
 
 func validateExploration(o *search.Options) error {

@@ -31,7 +31,7 @@ func TestTheFullHelpOfASearchHasEveryFlagThatWorks(t *testing.T) {
 		if explore.Flags().Lookup(key.Name).Hidden {
 			t.Errorf("explore hides --%s", key.Name)
 		}
-		works := key.Is(plankey.InProgram|plankey.InReference) || slices.Contains(clusterKeys, key.Name)
+		works := key.Is(plankey.InProgram) || slices.Contains(clusterKeys, key.Name)
 		if simulate.Flags().Lookup(key.Name).Hidden == works {
 			t.Errorf("--%s works for simulate: %t, but its help says the opposite", key.Name, works)
 		}

@@ -52,13 +52,13 @@ func TestANightlyRunIsPrintedAsJSONAndKeepsItsStatus(t *testing.T) {
 func TestShrinkPrintsTheSmallestTestAsJSON(t *testing.T) {
 	testenv.Slow(t)
 	runs := t.TempDir()
-	found, _ := resultOf[harness.SweepResult](t, "simulate", "--runs", runs, "--seeds", "3", "--seed", "1",
+	found, _ := resultOf[results.Exploration](t, "simulate", "--runs", runs, "--seeds", "3", "--seed", "1", "--shrink", "0",
 		"--time-limit", "10s", "--nemesis", "partition,kill", "--workload", "local-reads")
-	if len(found.Findings) == 0 {
+	if len(found.Failures) == 0 {
 		t.Fatal("local reads were not stale")
 	}
 	test, status := resultOf[shrunkTest](t, "shrink", "--runs", runs)
-	if status != harness.StatusValid || !test.FailsAgain || test.Checker != found.Findings[0].Checker ||
+	if status != harness.StatusValid || !test.FailsAgain || test.Checker != found.Failures[0].Checker ||
 		test.After == test.Before || !strings.Contains(test.Rerun, "simulate") {
 		t.Errorf("exit status %d, %+v", status, test)
 	}

@@ -354,6 +354,6 @@ func compareWithRelease(cmd *cobra.Command, report *reports.Run) {
 		return
 	}
 	if answer := search.OnRelease(cmd.Context(), harness.Directory(report.Dir), cmd.ErrOrStderr()); answer != "" {
-		printLine(textOutput(cmd), "  release  %s", answer)
+		_ = printResult(textOutput(cmd), mask.Lines("  release  "+answer)+"\n") // The verdict stands without it.
 	}
 }

@@ -1,48 +1,36 @@
 package cli
 
 import (
-	"cmp"
 	"fmt"
-	"io"
-	"runtime/debug"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
-	"github.com/capsize-raft/capsize/internal/reports/publish"
-	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/virtual"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // simulateFlags are the flags of simulate that are no keys of a plan.
 type simulateFlags struct {
-	seeds   uint64
-	rule    string
-	collect bool
-	workers workerOptions
-
-	// These are only for a program.
-	budget, shrink time.Duration
-	parallel       int
-	debug          bool
-	debugAt        time.Duration
-	debugNode      string
-	base           string
+	searchFlags
+	debug     bool
+	debugAt   time.Duration
+	debugNode string
 }
 
 func newSimulate(pod *jobs.Worker, status *harness.Status) *cobra.Command {
-	flags := simulateFlags{workers: workerOptions{pod: pod}}
+	f := new(simulateFlags)
+	f.workers.pod = pod
 	cmd := &cobra.Command{
 		Use:   "simulate",
 		Short: "Search in virtual time, where a seed repeats a failure",
@@ -55,9 +43,7 @@ Without --budget, the search first tries every rule of Raft, however long that
 takes, or runs all of --seeds if you set that. Its page is
 <runs>/explore/<time>/index.html. See docs/virtual-time.md.
 
-Without --system, the command simulates Capsize's own reference node, once for
-each of --seeds seeds, and takes neither --budget nor --parallel. See
-docs/simulate.md.
+With the --config of a simulated run, the command repeats that run.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
 Several seeds are decided like any search, which docs/explore.md describes.`,
@@ -67,89 +53,70 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
   # Search a release of etcd
   checker simulate --system etcd --system-version v3.6.7
 
-  # Simulate one cluster of reference nodes, and write its run directory
-  checker simulate
-
-  # Search 10,000 seeds for a violation
-  checker simulate --seeds 10000`,
+  # Run 100 different tests of the reference node
+  checker simulate --seeds 100`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			plan, from, err := configure(cmd)
-			if err != nil {
-				return err
-			}
-			warnOfOtherVersion(cmd, from.file)
-			if namesProgram(cmd, &plan) && flags.rule != "" {
-				return &harness.UsageError{Reason: "--rule is for the reference node: use checker rules --cluster virtual"}
-			}
-			if namesProgram(cmd, &plan) {
-				return flags.simulateProgram(cmd, status)
-			}
-			return flags.simulateReference(cmd, status)
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.simulate(cmd, status) },
 	}
-	cmd.Flags().Uint64Var(&flags.seeds, "seeds", 1,
-		"number of tests, from --seed on; with --system, only --budget limits them unless you set this flag")
-	cmd.Flags().StringVar(&flags.rule, "rule", "", "reference node: run only the script of this rule with each seed")
-	addJSONFlag(cmd, "print the findings as JSON")
-	addPlanFlags(cmd)
-	addQuietFlag(cmd)
-	hideFlags(cmd, plankey.Lacking(plankey.InProgram|plankey.InReference)...)
-	flags.addForProgram(cmd)
-	shared := sharedFlags{
-		budget: &flags.budget, parallel: &flags.parallel, collect: &flags.collect, workers: &flags.workers,
-	}
-	shared.addTo(cmd, time.Minute)
-	for key, value := range map[string]string{"rate": "100", "nemesis-interval": "2s", "nemesis-overlap": "1"} {
-		_ = cmd.Flags().Lookup(key).Value.Set(value) // it is valid
-	}
-	hideSearchedDefaults(cmd)
+	f.addTo(cmd, time.Minute, 30*time.Second)
+	hideFlags(cmd, lists.Filter(plankey.Lacking(plankey.InProgram), func(key *plankey.Key) bool {
+		return !slices.Contains(clusterKeys, key.Name) // These place the workers.
+	})...)
+	all := cmd.Flags()
+	all.BoolVar(&f.debug, "debug", false,
+		"with the --config of a run: repeat it under Delve, or stop it for gdb if the system file has no package")
+	all.DurationVar(&f.debugAt, "debug-at", 0,
+		"with --debug and gdb: time of the history at which the nodes stop (default: that of the violation)")
+	all.StringVar(&f.debugNode, "debug-node", "",
+		"with --debug and gdb: the node to examine (default: the one that the report blames)")
 	return cmd
 }
 
-// namesProgram reports whether the user has chosen another system than the reference node. A configuration file may
-// have a system for real runs that cannot be simulated, which is no such choice.
-func namesProgram(cmd *cobra.Command, plan *harness.Plan) bool {
-	isOther := plan.System != harness.DefaultPlan().System && plan.HasGoSource()
-	return plan.SystemFile != "" || isOther || cmd.Flags().Changed("system") || plan.Cluster == virtual.Cluster
-}
-
-// simulateReference simulates the reference node.
-func (f *simulateFlags) simulateReference(cmd *cobra.Command, status *harness.Status) error {
-	onlyForPrograms := []string{"budget", "shrink", "parallel", "debug", "debug-at", "debug-node", "base"}
-	if err := rejectUnused(cmd, plankey.InReference, onlyForPrograms...); err != nil {
+// simulate searches a program in virtual time, or repeats a run of it.
+func (f *simulateFlags) simulate(cmd *cobra.Command, status *harness.Status) error {
+	if err := rejectUnused(cmd); err != nil {
 		return err
 	}
-	if f.seeds == 0 {
-		return harness.InvalidValue("seeds", f.seeds, "1 or more")
-	}
-	plan, err := resolve(cmd)
+	plan, from, err := configure(cmd)
 	if err != nil {
 		return err
 	}
-	isSet := func(key string) bool { return plan.Given()[plankey.Named(key)] }
-	all := &harness.Sweep{Plan: plan, Seeds: f.seeds, Collect: f.collect, Rule: f.rule, IsSet: isSet, Cover: true}
-	if f.seeds == 1 && !wantsJSON(cmd) && f.workers.count == 0 && f.workers.shard == "" {
-		return simulateOne(cmd, all, status)
+	hasFlag := cmd.Flags().Changed
+	searches := slices.ContainsFunc([]string{"seeds", "rule", "variants", "budget", "shard", "workers"}, hasFlag)
+	repeats := namesSavedRun(cmd, &plan, from) && !searches
+	// capsize.yaml may have the cluster of real runs.
+	plan.Cluster = virtual.Cluster
+	plan.Hosts = nil
+	plan.BasePort = 0
+	if err := plan.Validate(); err != nil {
+		return from.withOrigin(err)
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(garbage))
-	if wantsJSON(cmd) {
-		return sweepJSON(cmd, all, &f.workers, status)
+	printWarnings(cmd, &plan)
+	switch {
+	case f.debug && !repeats:
+		return &harness.UsageError{Reason: "--debug repeats one run: pass only its plan.yaml with --config"}
+	case f.debug && plan.NeedsSupervisor():
+		return f.debugSupervised(cmd, plan, status)
+	case hasFlag("debug-at") || hasFlag("debug-node"):
+		return &harness.UsageError{Reason: "--debug-at and --debug-node need --debug, and a system file without package"}
+	case f.debug:
+		return debugProgram(cmd, plan, status)
+	case repeats:
+		return repeatProgram(cmd, plan, status)
 	}
-	return sweep(cmd, all, &f.workers, status)
+	if err := f.complete(cmd); err != nil {
+		return err
+	}
+	return f.explore(cmd, plan, status)
 }
 
-// rejectUnused returns an error if the user has passed one of these flags, or the flag of a key that does not apply to
-// this kind of simulation.
-func rejectUnused(cmd *cobra.Command, kind plankey.Trait, flags ...string) error {
-	var tolerated []string
-	if kind == plankey.InProgram {
-		tolerated = append(tolerated, plankey.NodeBinary.Name) // the supervisor runs it
-	}
+// rejectUnused returns an error if the user has passed the flag of a key that does not apply to a simulation.
+func rejectUnused(cmd *cobra.Command) error {
+	tolerated := []string{plankey.NodeBinary.Name} // The supervisor runs it.
 	if hasWorkers(cmd) {
 		tolerated = append(tolerated, clusterKeys...)
 	}
-	for _, name := range append(plankey.Names(plankey.Lacking(kind)...), flags...) {
+	for _, name := range plankey.Names(plankey.Lacking(plankey.InProgram)...) {
 		if cmd.Flags().Changed(name) && !slices.Contains(tolerated, name) {
 			return &harness.UsageError{Reason: "--" + name + " has no effect in a simulation: omit it"}
 		}
@@ -157,13 +124,68 @@ func rejectUnused(cmd *cobra.Command, kind plankey.Trait, flags ...string) error
 	return nil
 }
 
-// simulateOne simulates the first seed, and shows its verdict.
-func simulateOne(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) error {
-	simulation, err := s.Simulation(cmd.Context(), 0)
-	if err != nil {
+// namesSavedRun reports whether a plan is that of one run. It warns if the history of that run cannot be repeated.
+func namesSavedRun(cmd *cobra.Command, plan *harness.Plan, from *sources) bool {
+	written, isSaved := rundir.PlanVersion(from.file)
+	if isSaved && plan.Cluster != virtual.Cluster && plan.System == harness.DefaultPlan().System {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this plan is from real processes or from the former simulator of the "+
+			"reference node, so the history differs from that of its run")
+		return true
+	}
+	if warning := replay.VersionWarning(written, self.Build()); isSaved && warning != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), warning)
+	}
+	return plan.Cluster == virtual.Cluster && plan.Seed != 0
+}
+
+// maxRepetitions is how often a saved plan runs at most, if its history differs each time.
+const maxRepetitions = 20
+
+// repeatProgram runs the plan of a run directory until it fails, or until two runs have the same history.
+func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
+	progress := progressTo(cmd, cmd.ErrOrStderr())
+	ctx := cmd.Context()
+	again := newRerun(cmd, plan)
+	var before replay.Record
+	for run := 1; ; run++ {
+		judgement, report, err := harness.Run(ctx, plan, progress, false)
+		if err != nil {
+			return err
+		}
+		if run == 1 {
+			warnOfOtherPrograms(cmd, rundir.Directory(report.Dir))
+		}
+		record := replay.RecordOf(report.History)
+		same := run > 1 && slices.Equal(record, before)
+		switch {
+		case same:
+			fmt.Fprintf(progress, "run %d: %s, with the history of run %d\n", run, judgement.Verdict, run-1)
+		case run > 1:
+			fmt.Fprintf(progress, "run %d of at most %d: %s, with another history\n", run, maxRepetitions, judgement.Verdict)
+		}
+		failed := judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed
+		if failed || same || run == maxRepetitions || ctx.Err() != nil {
+			judgement, report, err = again.confirm(judgement, report)
+			if err != nil {
+				return err
+			}
+			*status = judgement.Status
+			defer compareWithRelease(cmd, report)
+			return show(cmd, judgement, report)
+		}
+		if err := os.RemoveAll(report.Dir); err != nil {
+			return fmt.Errorf("remove a run that did not fail: %w", err)
+		}
+		before = record
+	}
+}
+
+// debugProgram runs the plan of a run directory under Delve.
+func debugProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
+	if err := virtual.UseDelve(); err != nil {
 		return err
 	}
-	judgement, report, err := simulation.Run(cmd.Context())
+	judgement, report, err := harness.Run(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), false)
 	if err != nil {
 		return err
 	}
@@ -171,229 +193,14 @@ func simulateOne(cmd *cobra.Command, s *harness.Sweep, status *harness.Status) e
 	return show(cmd, judgement, report)
 }
 
-// maxDirectories is the number of findings of a sweep with the same verdict for which a run directory is written.
-const maxDirectories = 10
-
-// garbage is the setting of the garbage collector for simulations, which allocate much and keep little.
-const garbage = 400
-
-// runSweep simulates the seeds of a shard here, or all seeds on workers, whose progress goes to out. With --dry-run it
-// returns nil.
-func runSweep(
-	cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, out io.Writer, show func(harness.SweepResult),
-) (*harness.SweepResult, error) {
-	shard, err := workers.part()
-	if err != nil {
-		return nil, err
+// warnOfOtherPrograms warns if a run has had other programs than the one whose plan it repeats.
+func warnOfOtherPrograms(cmd *cobra.Command, repetition rundir.Directory) {
+	facts, err := rundir.LoadFacts(repetition)
+	if err != nil || facts.Program == nil {
+		return
 	}
-	if shard.Of > 1 && s.Plan.Seed == 0 && workers.pod == nil {
-		return nil, &harness.UsageError{Reason: "--shard needs --seed, so that all parts divide the same seeds"}
+	if changed := rundir.ChangedPrograms(cmd.Flag("config").Value.String(), facts.Program.Checksums); len(changed) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the checksum of %s differs from that in the saved test, so the history "+
+			"may differ too\n", mask.Lines(strings.Join(changed, ", ")))
 	}
-	s.Plan.Seed = cmp.Or(s.Plan.Seed, harness.NewSeed())
-	if workers.count > 0 {
-		if _, err := harness.NewSimulation(s.Plan); err != nil {
-			return nil, err
-		}
-		plan := s.Plan
-		plan.Cluster = "local" // capsize.yaml may have that of real runs
-		return unlessInvalid(onWorkers(cmd, workers, division{
-			unit: "seed", units: s.Seeds, seed: plan.Seed, collect: s.Collect, runs: plan.Runs, out: out,
-			plans: []harness.Plan{plan},
-		}, (*jobs.Results).Sweep))
-	}
-	s.Nth = func(n uint64) (uint64, bool) {
-		offset := n*uint64(shard.Of) + uint64(shard.Nth-1)
-		return offset, !workers.pod.Skips(s.Plan.Seed + offset)
-	}
-	var state jobs.Progress
-	seen := 0 // findings, to which each seed adds at most one
-	s.Progress = func(r harness.SweepResult) {
-		state.Done++
-		for _, f := range r.Findings[seen:] {
-			if jobs.IsFinding(f) {
-				state.Findings++
-				state.Seed = min(f.Seed, cmp.Or(state.Seed, f.Seed))
-			}
-		}
-		seen = len(r.Findings)
-		workers.pod.Report(state)
-		show(r)
-	}
-	result, err := s.Run(cmd.Context())
-	return unlessInvalid(&result, err)
-}
-
-// unlessInvalid returns the error of a sweep, unless its result has a violation. The result then has the error.
-func unlessInvalid(result *harness.SweepResult, err error) (*harness.SweepResult, error) {
-	if err == nil {
-		return result, nil
-	}
-	if result == nil || result.Status() != harness.StatusInvalid {
-		return nil, err
-	}
-	result.Error = err.Error()
-	return result, nil
-}
-
-// sweepJSON simulates many seeds, prints a [harness.SweepResult], and writes their page.
-func sweepJSON(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
-	began := time.Now()
-	result, err := runSweep(cmd, s, workers, cmd.ErrOrStderr(), func(harness.SweepResult) {})
-	if err != nil || result == nil {
-		return err
-	}
-	result.Interrupted = cmd.Context().Err() != nil
-	*status = result.Status()
-	if workers.pod == nil { // a worker's coverage goes to the page of the whole search
-		spent := time.Since(began)
-		findings, unwritten := showFindings(cmd, io.Discard, workers, s, result.Findings)
-		if unwritten != nil { // a script needs only the JSON
-			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", unwritten)
-		}
-		showPage(cmd, progressTo(cmd, cmd.ErrOrStderr()), s.Plan.Runs, searchOf(s, result, findings, began, spent))
-		result.Coverage = nil // the same seeds must give the same JSON, with any number of workers
-	}
-	return printJSON(cmd.OutOrStdout(), "the findings", result)
-}
-
-// sweep simulates many seeds, lists those that are not valid, and writes their page.
-func sweep(cmd *cobra.Command, s *harness.Sweep, workers *workerOptions, status *harness.Status) error {
-	out := cmd.OutOrStdout()
-	line := progress.Line{Out: out, Terminal: isTerminal(progressTo(cmd, out))}
-	began := time.Now()
-	var shown time.Time
-	result, err := runSweep(cmd, s, workers, out, func(r harness.SweepResult) {
-		if line.Terminal && time.Since(shown) > line.Interval(0) {
-			shown = time.Now()
-			line.Show(describe(r, time.Since(began)))
-		}
-	})
-	line.Erase()
-	if err != nil || result == nil {
-		return err
-	}
-	result.Interrupted = cmd.Context().Err() != nil
-	*status = result.Status()
-	for _, why := range result.Lost {
-		fmt.Fprintln(out, why)
-	}
-	if result.Error != "" {
-		fmt.Fprintln(out, mask.Lines(result.Error))
-	}
-	spent := time.Since(began)
-	fmt.Fprintln(progressTo(cmd, out), describe(*result, spent))
-	printLine(out, "%s  %s", strings.ToUpper(status.String()), result.Headline())
-	for _, note := range result.Notes {
-		printLine(progressTo(cmd, out), "note: %s", note)
-	}
-	findings, unwritten := showFindings(cmd, out, workers, s, result.Findings)
-	fmt.Fprintln(progressTo(cmd, out))
-	search := searchOf(s, result, findings, began, spent)
-	if slices.Contains(search.Notes, onlyLowestSeed) {
-		printLine(progressTo(cmd, out), "note: %s", onlyLowestSeed)
-	}
-	if showPage(cmd, out, s.Plan.Runs, search) {
-		reportToGitHub(cmd, search)
-	}
-	return unwritten
-}
-
-// printLine prints a line of the result of a sweep, which may quote the system.
-func printLine(out io.Writer, format string, args ...any) {
-	_ = printResult(out, mask.Lines(fmt.Sprintf(format, args...))+"\n") // the verdict stands without it
-}
-
-// showPage saves a sweep and prints the path of its page. An error is only a warning, because the verdict stands.
-func showPage(cmd *cobra.Command, out io.Writer, runs string, search *results.Exploration) (saved bool) {
-	if err := publish.Exploration(runs, search); err != nil {
-		fmt.Fprintln(cmd.ErrOrStderr(), "warning: the search has no page:", err)
-		return false
-	}
-	fmt.Fprintln(out, "page:", search.Page())
-	return true
-}
-
-// showFindings prints the seeds that are not valid. It writes run directories for the first of them, and for the first
-// of each kind. The first violation of each kind is explained.
-func showFindings(
-	cmd *cobra.Command, out io.Writer, workers *workerOptions, s *harness.Sweep, findings []harness.Finding,
-) (saved []savedFinding, unwritten error) {
-	seen := make(map[harness.Status]int) // by status, so that undecided seeds leave a directory for a violation
-	kinds := make(map[string]bool)
-	for _, finding := range findings {
-		f := savedFinding{Finding: finding, command: repeatCommand(cmd, workers, finding)}
-		seen[f.Status]++
-		isNew := !kinds[f.Kind+" "+f.Cause]
-		many := seen[f.Status] > maxDirectories && !isNew
-		kinds[f.Kind+" "+f.Cause] = true
-		if !many || f.Status != harness.StatusUnknown || s.Collect { // the others are only counted
-			showFinding(out, f)
-		}
-		if !many && cmd.Context().Err() == nil && unwritten == nil { // after an error the findings are still listed
-			f.run, unwritten = saveSeed(cmd, out, s, f.Seed)
-		}
-		if isNew && f.Status == harness.StatusInvalid && f.run != nil {
-			var cause strings.Builder
-			_ = reports.WriteCause(&cause, f.run, coloured(out)) // a builder does not fail
-			_ = printResult(progressTo(cmd, out), "\n"+cause.String())
-		}
-		saved = append(saved, f)
-	}
-	return saved, unwritten
-}
-
-// describe returns the number of seeds by verdict, and how long they lasted.
-func describe(r harness.SweepResult, took time.Duration) string {
-	var counts []string
-	for _, status := range []harness.Status{harness.StatusValid, harness.StatusInvalid, harness.StatusUnknown,
-		harness.StatusFailed} {
-		if n := r.Judged[status]; n > 0 || status == harness.StatusValid {
-			counts = append(counts, fmt.Sprintf("%d %s", n, status))
-		}
-	}
-	scripts := ""
-	if r.Scripts > 0 {
-		scripts = fmt.Sprintf("; %d also ran a script", r.Scripts)
-	}
-	return fmt.Sprintf("seeds: %s%s; %s of virtual time in %s", strings.Join(counts, ", "), scripts,
-		words.Duration(r.Virtual), words.Duration(took))
-}
-
-// repeatCommand returns the command that simulates one seed of a sweep.
-func repeatCommand(cmd *cobra.Command, workers *workerOptions, f harness.Finding) string {
-	repeat := fmt.Sprintf("%s simulate --seed %d", self.Command(), f.Seed)
-	if f.Rule != "" {
-		repeat += " --rule=" + words.Shell(f.Rule)
-	}
-	ofSweep := append([]string{"rule", "seed", "seeds", "collect", "quiet", "json"}, workerKeys...)
-	cmd.Flags().Visit(func(flag *pflag.Flag) {
-		ofWorker := flag.Name == "runs" && workers.pod != nil
-		if !ofWorker && !slices.Contains(ofSweep, flag.Name) {
-			repeat += " --" + flag.Name + "=" + words.Shell(flagText(flag))
-		}
-	})
-	return repeat
-}
-
-// showFinding prints a seed that is not valid, with the command that repeats it.
-func showFinding(out io.Writer, f savedFinding) {
-	if f.Status == harness.StatusInvalid { // the title of another verdict lacks the reason
-		f.Headline = f.Title
-	}
-	printLine(out, "\nseed %d: %s: %s", f.Seed, f.Status, f.Headline)
-	fmt.Fprintf(out, "  repeat: %s\n", f.command)
-}
-
-// saveSeed simulates a seed again with a run directory, and prints the path of its report.
-func saveSeed(cmd *cobra.Command, out io.Writer, s *harness.Sweep, seed uint64) (*reports.Run, error) {
-	simulation, err := s.Simulation(cmd.Context(), seed)
-	if err != nil {
-		return nil, fmt.Errorf("repeat seed %d: %w", seed, err)
-	}
-	_, report, err := simulation.Run(cmd.Context())
-	if err != nil {
-		return nil, fmt.Errorf("save seed %d: %w", seed, err)
-	}
-	fmt.Fprintf(out, "  report: %s\n", harness.Directory(report.Dir).Report())
-	return report, nil
 }

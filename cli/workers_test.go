@@ -29,7 +29,7 @@ func inProject(t *testing.T, old, new string) {
 func TestManifestsAreRestrictedLabelledAndWithoutSecrets(t *testing.T) {
 	inProject(t, "\ndata:", "\nenv: ['A=secret(env:WORKER_TOKEN)', 'B=secret(file:token)', 'C=secret(env:UNSET)']\ndata:")
 	for line, wants := range map[string][]string{
-		"simulate --seeds 9":           {"kind: Job", "action: FailJob", "automountServiceAccountToken: false"},
+		"explore --seeds 9":            {"kind: Job", "action: FailJob", "automountServiceAccountToken: false"},
 		"explore --cluster kubernetes": {"serviceAccountName: capsize"},
 		"nightly --collect --system mine.yaml --notify https://example.test/token-of-a-hook --cron @daily": {
 			"kind: CronJob", "key: CAPSIZE_NOTIFY", "key: UNSET",
@@ -68,8 +68,8 @@ func TestMistakesWithWorkersAreWrongUsage(t *testing.T) {
 		{"explore --workers 2 --system mine.yaml", "one-address: true", "its own address"},
 		{"nightly --workers 2 --resume", "", "omit them"},
 		{"nightly --workers 999 --system raftnode", "", "one for each test"},
-		{"simulate --workers 3 --seeds 2", "", "one for each seed"},
-		{"simulate --seeds 2 --shard 1/2", "", "needs --seed"},
+		{"explore --workers 3 --seeds 2", "", "one for each test"},
+		{"simulate --seeds 2 --shard 3/4", "", "one for each part"},
 		{"simulate --seeds 2 --kube-namespace a", "", "no effect"},
 		{"explore --workers 2 --node-env A=secret(env:UNSET)", "", "UNSET is not set"},
 		{"explore --workers 2 --dry-run --node-env A=1,DB_PASSWORD=in-clear-text", "", "must not contain secrets"},

@@ -15,7 +15,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // copyRun copies a run directory. Without its inventory the copy is like a run of an earlier release.
@@ -111,7 +110,6 @@ func judgeAgain(t *testing.T, dir Directory) (*Judgement, error) {
 }
 
 func TestDamageNeverMakesAValidRunInvalid(t *testing.T) {
-	testenv.Slow(t)
 	for seed, workload := range []string{"register", "set", "list-transactions"} {
 		plan := virtualPlan(t, workload)
 		plan.Seed, plan.Nodes, plan.Rate, plan.MinOK, plan.Nemesis = uint64(seed+1), 3, 10, 5, []string{"all"}
@@ -138,7 +136,6 @@ func TestDamageNeverMakesAValidRunInvalid(t *testing.T) {
 }
 
 func TestDamageIsNamedAndHidesOnlyWhatDependsOnIt(t *testing.T) {
-	testenv.Slow(t)
 	plan := virtualPlan(t, "register")
 	plan.Nodes, plan.TimeLimit = 3, 5*time.Second
 	_, dir := simulate(t, plan)

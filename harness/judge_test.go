@@ -251,13 +251,9 @@ func TestADisagreementOfPorcupineIsAFailureOfTheHarness(t *testing.T) {
 		}
 		return disputed{}
 	})
-	j, _ := simulate(t, plan) // judged from its directory, like a real run
+	j, _ := simulate(t, plan)
 	if j.Status != StatusFailed || !strings.Contains(j.Headline, "Porcupine finds a linearization. Please report it") ||
 		len(j.Failures) != 1 || j.Failures[0].Kind != rundir.CheckerBug {
 		t.Errorf("%s: %s: %+v", j.Verdict, j.Headline, j.Failures)
-	}
-	result, err := (&Sweep{Plan: plan, Seeds: 1000, Progress: func(SweepResult) {}}).Run(t.Context())
-	if err != nil || result.Status() != StatusFailed || len(result.Findings) != 1 {
-		t.Errorf("a sweep: %+v, %v", result, err)
 	}
 }

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -17,56 +19,76 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	plan.Nodes = rule.Sizes()[0]
 	plan.Seed = seed
 	plan.TimeLimit = 2 * time.Minute
-	plan.RecoveryLimit = drawnRecoveryLimit
+	plan.Cluster = virtual.Cluster
+	if rule.Snapshots {
+		plan.Settings = []string{"snapshot-entries=8", "keep-entries=3"}
+	}
 	plan.MinOK = 1
-	script := &schedule.Script{Rule: rule.Name, Election: simulatedElection, Resets: true}
+	script := &schedule.Script{Rule: rule.Name, Election: 750 * time.Millisecond, Resets: true}
 	return plan, RunOptions{Faults: &schedule.Schedule{Script: script}}
 }
 
-// unsimulatedRules need a fault or a statement that the simulator of the reference node lacks.
-var unsimulatedRules = []string{
-	"lease-ignores-wall-clock", "torn-write", "snapshot-is-sent-again", "removed-leader-retires",
-	"crash-in-term-write", "crash-in-vote-write", "snapshot-under-load",
-	"crash-during-snapshot", "one-change-at-a-time", "new-leader-commits-first",
-	"repeat-at-new-leader", "repeat-after-restart", "repeat-after-snapshot",
+// canPlay reports whether the reference node has all faults of a script in virtual time.
+func canPlay(t *testing.T, rule rules.Rule) bool {
+	plan, _ := scriptedPlan(rule, 1)
+	described, err := Describe(t.Context(), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lists.All(rule.Faults(), func(step schedule.Step) bool {
+		fault, _ := schedule.Named(step.Fault)
+		return described.Works(fault, fault.About().WithDefaults(step.Params))
+	})
+}
+
+// playScript plays a script on the reference node, which must not be accused.
+func playScript(t *testing.T, rule rules.Rule, nodes int, seed uint64) (*Judgement, []histories.Event) {
+	t.Helper()
+	plan, options := scriptedPlan(rule, seed)
+	plan.Nodes, plan.Runs = nodes, t.TempDir()
+	judgement, history := play(t, plan, options)
+	if judgement.Status == StatusInvalid || judgement.Status == StatusFailed {
+		t.Errorf("%s with the seed %d: %s", rule.Name, seed, judgement.Headline)
+	}
+	return judgement, history
+}
+
+// unplayableRules need a statement that the reference node does not make, or a fault that virtual time lacks.
+var unplayableRules = []string{
+	"removed-leader-retires", "one-change-at-a-time", "new-leader-commits-first",
+	"repeat-at-new-leader", "repeat-after-restart", "repeat-after-snapshot", "snapshot-is-sent-again", "snapshot-under-load",
 }
 
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
-	for _, rule := range slices.Concat(rules.All, rules.Random, []rules.Rule{rules.Walk}) {
+	t.Cleanup(virtual.EndSimulators)
+	for _, rule := range slices.Concat(rules.All, rules.Random) {
+		if slices.Contains(unplayableRules, rule.Name) {
+			continue
+		}
 		t.Run(rule.Name, func(t *testing.T) {
-			snapshots := rule.Snapshots
-			rule.Snapshots = false // simulated nodes have no logs
+			if !canPlay(t, rule) {
+				t.Fatal("a fault of the rule is missing")
+			}
+			uses := schedule.Schedule{Script: &schedule.Script{Faults: rule.Faults()}}.Uses
 			why := ""
-			for seed := uint64(1); seed <= 10; seed++ { // the network of some seeds is too bad for a script
-				plan, options := scriptedPlan(rule, seed)
-				simulation, err := options.NewSimulation(plan)
-				if (err != nil) != slices.Contains(unsimulatedRules, rule.Name) {
-					t.Fatalf("only %q should be refused, but the error is %v", unsimulatedRules, err)
-				}
-				if err != nil {
-					return
-				}
-				run := simulation.judge(t.Context())
-				if run.Status == StatusInvalid || run.Status == StatusFailed {
-					t.Fatalf("seed %d: %s", seed, run.Headline)
-				}
+			for seed := uint64(1); seed <= 5; seed++ {
+				judgement, history := playScript(t, rule, rule.Sizes()[0], seed)
 				undeclared := func(e histories.Event) bool {
-					uses := simulation.schedule.Uses // a rule that can make learners in two ways lists only their promotion
+					// A rule that can make learners in two ways lists only their promotion.
 					return e.Fault != nil && !uses(e.Fault.Name) && (e.Fault.Name != "demote" || !uses("promote"))
 				}
-				if i := slices.IndexFunc(run.history, undeclared); i >= 0 {
-					t.Fatalf("the rule does not list its fault %s", run.history[i].Fault.Name)
+				if i := slices.IndexFunc(history, undeclared); i >= 0 {
+					t.Fatalf("the rule does not list its fault %s", history[i].Fault.Name)
 				}
-				reach := rule.ReachIn(run.history)
-				why = reach.Why
-				if why == "" && rule.Situation != "" && rule.ReachAt(run.history, 2*time.Minute, true).Why != "" && !snapshots {
+				why = rule.ReachIn(history).Why
+				if why == "" && rule.Situation != "" && rule.ReachAt(history, 2*time.Minute, true).Why != "" {
 					t.Fatalf("seed %d: the script has not confirmed its situation", seed)
 				}
 				if why == "" {
 					return
 				}
-				if run.Status == StatusValid {
+				if judgement.Status == StatusValid {
 					t.Fatalf("seed %d is valid, although %s", seed, why)
 				}
 			}
@@ -77,20 +99,15 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 
 func TestAScriptReachesItsSituationInLargerClusters(t *testing.T) {
 	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
 	for _, name := range []string{
 		"repair-survives-restart", "minority-elects-nobody", "half-commits-nothing", "members-survive-restart",
 	} {
 		rule, _ := rules.Named(name)
 		for _, nodes := range rule.Sizes()[1:] {
-			plan, options := scriptedPlan(rule, 1)
-			plan.Nodes = nodes
-			simulation, err := options.NewSimulation(plan)
-			if err != nil {
-				t.Fatal(err)
-			}
-			run := simulation.judge(t.Context())
-			if reach := rule.ReachIn(run.history); run.Status != StatusValid || len(reach.Evidence) == 0 {
-				t.Errorf("%s on %d nodes: %s; %+v", name, nodes, run.Headline, reach)
+			judgement, history := playScript(t, rule, nodes, 1)
+			if reach := rule.ReachIn(history); judgement.Status != StatusValid || len(reach.Evidence) == 0 {
+				t.Errorf("%s on %d nodes: %s; %+v", name, nodes, judgement.Headline, reach)
 			}
 		}
 	}

@@ -1,7 +1,6 @@
 package harness
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -9,29 +8,25 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // playVaried plays a script on the reference node, which must not be accused. It returns nil if the simulator lacks a
 // fault of the script.
 func playVaried(t *testing.T, script rules.Rule, seed uint64) []histories.Event {
 	t.Helper()
-	plan, options := scriptedPlan(script, seed)
-	simulation, err := options.NewSimulation(plan)
-	if err != nil {
+	if !canPlay(t, script) {
 		return nil
 	}
-	run := simulation.judge(t.Context())
-	if run.Status == StatusInvalid || run.Status == StatusFailed {
-		t.Errorf("%s with the seed %d: %s", script.Name, seed, run.Headline)
-	}
-	for _, attempt := range evidence.Attempts(run.history) {
+	_, history := playScript(t, script, script.Sizes()[0], seed)
+	for _, attempt := range evidence.Attempts(history) {
 		claims := attempt.With(evidence.ScriptConfirmed, evidence.ScriptSnapshot, evidence.ScriptForbidden,
 			evidence.ScriptViolated, evidence.ScriptStalled)
 		if len(claims) > 0 {
 			t.Errorf("%s is varied, but claims that %s", script.Name, claims[0].Text)
 		}
 	}
-	return run.history
+	return history
 }
 
 func countMoves(history []histories.Event, text string) (count int) {
@@ -45,6 +40,7 @@ func countMoves(history []histories.Event, text string) (count int) {
 
 func TestAVariationAddsItsMoveToAScript(t *testing.T) {
 	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
 	for name, move := range map[string]string{
 		"late-append+restart":                      "a restart of",
 		"late-append+power-failure":                "the power of",
@@ -68,16 +64,10 @@ func TestAVariationAddsItsMoveToAScript(t *testing.T) {
 		}
 		originalName, _, _ := strings.Cut(name, "+")
 		original, _ := rules.Named(originalName)
-		plan, options := scriptedPlan(original, 1)
-		simulation, err := options.NewSimulation(plan)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if count := countMoves(simulation.judge(t.Context()).history, move); count > 0 {
+		if _, history := playScript(t, original, original.Sizes()[0], 1); countMoves(history, move) > 0 {
 			t.Errorf("%s has the move %q without a variation", originalName, move)
 		}
-		history := slices.Concat(playVaried(t, varied, 1), playVaried(t, varied, 2))
-		if countMoves(history, move) == 0 {
+		if countMoves(playVaried(t, varied, 1), move) == 0 && countMoves(playVaried(t, varied, 2), move) == 0 {
 			t.Errorf("%s has no move %q", name, move)
 		}
 	}
@@ -85,6 +75,7 @@ func TestAVariationAddsItsMoveToAScript(t *testing.T) {
 
 func TestNoVariedScriptAccusesTheReferenceNode(t *testing.T) {
 	testenv.Nightly(t)
+	t.Cleanup(virtual.EndSimulators)
 	played, changed := 0, 0
 	for i, script := range rules.VariedScripts() {
 		history := playVaried(t, script, uint64(i+1))
@@ -98,7 +89,6 @@ func TestNoVariedScriptAccusesTheReferenceNode(t *testing.T) {
 			t.Logf("%s: %s", script.Name, script.ReachIn(history).Why)
 		}
 	}
-	// The network of some seeds is too bad for a script.
 	if changed < played*8/10 {
 		t.Errorf("only %d of %d scripts made their change", changed, played)
 	}

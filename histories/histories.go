@@ -103,7 +103,7 @@ const (
 	MembersChanged  = "members-changed"  // some node lists the requested members after a change of Node
 	MembersHealed   = "members-healed"   // Node lists them after healing
 	MembersLed      = "members-led"      // so do the leader Node and its followers, after it has committed a write
-	MembersRestored = "members-restored" // Node is a voter again after healing; only a simulation demands that
+	MembersRestored = "members-restored" // Node is a voter again after healing; only stored runs have it
 	LearnerCatchUp  = "learner"          // the learner Node applies what the other nodes have applied
 	RestoreServes   = "restore-serves"   // the cluster accepts a write after it was restored from a backup of Node
 	RestoreKept     = "restore-kept"     // it then has the last write before the backup

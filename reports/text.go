@@ -3,7 +3,6 @@ package reports
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -50,14 +49,6 @@ func (r *Run) reproduction() []Field {
 		fields = append(fields, Field{"report", r.reportFile()})
 	}
 	return append(fields, Field{"rerun", r.Command})
-}
-
-// WriteCause writes the part of [WriteText] that explains a violation: its proof, its likely cause and its story.
-func WriteCause(w io.Writer, r *Run, colour bool) error {
-	t := &terminal{colour: colour}
-	t.cause(r.masked())
-	_, err := io.WriteString(w, t.String())
-	return err
 }
 
 // otherFindings writes the violations besides the one of the title, the earliest first, because the later ones may only

@@ -80,7 +80,7 @@ func jsonFields(t *testing.T) []string {
 		fieldsOf[results.Comparison](t, "comparison.json"),
 		fieldsOf[histories.Event](t, "history.jsonl"), fieldsOf[invariants.Event](t, "trace.jsonl"),
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),
-		fieldsOf[harness.SweepResult](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),
+		fieldsOf[results.Exploration](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),
 		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"), fieldsOf[results.Exploration](t, "explore.json"),
 		taggedFields(t, "raftnode/server", "raftnode.md"), taggedFields(t, "internal/systems/command", "client-programs.md"))
 	for _, evidence := range []checkers.Evidence{

@@ -185,3 +185,13 @@ func TestASavedTestUnderTheSupervisorStillFails(t *testing.T) {
 	}
 	regressIn(t, buggyStore(t), "invalid", "--corpus=5bfeb656", "supervised-read-without-quorum")
 }
+
+func TestARunOfTheFormerSimulatorIsRepeatedWithAWarning(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	dir := unpack(t, filepath.Join("2e96564f", "run-reference-invalid.zip"))
+	out := wantStatus(t, dir, 1, "simulate", "--config", filepath.Join(dir, "plan.yaml"))
+	if !strings.Contains(out, "the history differs from that of its run") {
+		t.Error(out)
+	}
+}

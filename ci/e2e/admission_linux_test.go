@@ -41,8 +41,8 @@ esac
 exec %[2]q "$@"
 `, cut, kubectl))
 	u.env = append(u.env, "PATH="+filepath.Join(u.dir, "bin")+":"+os.Getenv("PATH"))
-	result := u.sweep(1, staleSeeds+" --seeds=13 --workers=1")
-	if len(result.Findings) != 1 || len(result.Lost) > 0 || !files.Exists(cut) {
+	result := u.search(1, staleSeeds+" --seeds=13 --workers=1")
+	if len(result.Failures) == 0 || len(lostWorkers(result)) > 0 || !files.Exists(cut) {
 		u.t.Errorf("%+v", result)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/results"
 )
@@ -79,7 +79,7 @@ func (u workerUser) run(want int, line string) string {
 	return out.String()
 }
 
-func (u workerUser) sweep(want int, line string) (result harness.SweepResult) {
+func (u workerUser) search(want int, line string) (result results.Exploration) {
 	u.t.Helper()
 	if err := json.Unmarshal([]byte(u.run(want, line+" --json")), &result); err != nil {
 		u.t.Fatal(err)
@@ -95,24 +95,24 @@ func (u workerUser) write(name, text string) {
 }
 
 const (
-	shortSeeds = "simulate --seed=1 --time-limit=6s --rate=30 --min-ok=5"
+	shortSeeds = "simulate --seed=1 --time-limit=6s --rate=30 --min-ok=5 --nodes=3 --shrink=0"
 	staleSeeds = shortSeeds + " --workload=local-reads"
 )
 
 func findsWhatOneMachineFinds(u workerUser) {
-	here, there := u.sweep(1, staleSeeds+" --seeds=13 --collect"), u.sweep(1, staleSeeds+" --seeds=13 --collect --workers=2")
-	if len(here.Findings) < 2 || here.Judged[harness.StatusValid] == 0 || !reflect.DeepEqual(here, there) {
-		u.t.Errorf("on one machine: %+v\non two workers: %+v", here, there)
+	here, there := u.search(1, staleSeeds+" --seeds=6 --collect"), u.search(1, staleSeeds+" --seeds=6 --collect --workers=2")
+	if here.Failures[0].Checker != there.Failures[0].Checker {
+		u.t.Errorf("on one machine: %s\non two workers: %s", here.Headline, there.Headline)
 	}
 	// The seeds would take years, so the command ends only if the workers stop.
-	text := u.run(1, staleSeeds+" --seeds=1000000000 --workers=3")
-	repeat := regexp.MustCompile(`invalid: .*\n  repeat: \S+ (simulate .*)\n  report: `).FindAllStringSubmatch(text, -1)
-	if len(repeat) != 1 {
-		u.t.Fatal(text)
-	}
-	if again := u.sweep(1, repeat[0][1]).Findings; again[0] != u.sweep(1, staleSeeds+" --seeds=13").Findings[0] {
-		u.t.Errorf("the finding %+v is not the first one", again)
-	}
+	found := u.search(1, staleSeeds+" --seeds=1000000000 --workers=3")
+	_, again, _ := strings.Cut(found.Failures[0].Command, " ")
+	u.run(1, again)
+}
+
+// lostWorkers returns the notes about workers without a result.
+func lostWorkers(result results.Exploration) []string {
+	return lists.Filter(result.Notes, func(note string) bool { return strings.Contains(note, "has no result") })
 }
 
 func TestWorkersFindWhatOneMachineFinds(t *testing.T) {
@@ -153,9 +153,9 @@ func TestALostWorkerIsRetriedOrReported(t *testing.T) {
 				return argv, nil
 			}
 			cluster.mu.Unlock()
-			result := u.sweep(c.status, shortSeeds+" --seeds=4 --workers=2")
-			if int(result.Judged[harness.StatusValid]) != 4-2*len(result.Lost) || (len(result.Lost) == 0) != (c.lost == "") ||
-				!strings.Contains(strings.Join(result.Lost, ""), c.lost) {
+			result := u.search(c.status, shortSeeds+" --seeds=4 --workers=2")
+			lost := lostWorkers(result)
+			if result.Tests < 4-2*len(lost) || (len(lost) == 0) != (c.lost == "") || !strings.Contains(strings.Join(lost, ""), c.lost) {
 				t.Errorf("%+v", result)
 			}
 		})
@@ -176,7 +176,7 @@ func TestAnInterruptCollectsWhatTheWorkersHaveDone(t *testing.T) {
 		return len(cluster.pods) > 0 && regexp.MustCompile(`"done":[1-9]`).MatchString(cluster.pods[0].log())
 	})
 	_ = c.Process.Signal(os.Interrupt)
-	if status := c.status(t); status != 2 || !strings.Contains(out.String(), `"0": `) {
+	if status := c.status(t); status != 2 || !regexp.MustCompile(`"tests": [1-9]`).Match(out.Bytes()) {
 		t.Errorf("exit status %d\n%s%s", status, &c.out, out)
 	}
 }
@@ -200,10 +200,10 @@ func TestKubernetesWorkersAreRetriedWhenTheirPodIsDeleted(t *testing.T) {
 		return strings.Contains(u.kubectl("", "logs", second), `"done"`)
 	})
 	u.kubectl("", "delete", "pods", second, "--wait=false")
-	var result harness.SweepResult
+	var result results.Exploration
 	status := c.status(t)
-	if err := json.Unmarshal(out.Bytes(), &result); err != nil || status != int(result.Status()) || len(result.Lost) > 0 ||
-		int(result.Judged[harness.StatusValid])+len(result.Findings) != 200 || !strings.Contains(c.out.String(), "is lost") {
+	if err := json.Unmarshal(out.Bytes(), &result); err != nil || status != result.Status || len(lostWorkers(result)) > 0 ||
+		result.Tests < 200 || !strings.Contains(c.out.String(), "is lost") {
 		t.Errorf("exit status %d\n%s%s", status, &c.out, out)
 	}
 }
@@ -365,7 +365,8 @@ func TestPrintedManifestsNeedNoChecker(t *testing.T) {
 		Spec struct{ JobTemplate struct{ Spec jobSpec } }
 	}
 	var document any
-	decoder := yaml.NewDecoder(strings.NewReader(u.run(0, shortSeeds+" --seeds=13 --workers=1 --dry-run --cron=@daily")))
+	decoder := yaml.NewDecoder(strings.NewReader(u.run(0,
+		"explore --nodes=3 --keys=1 --rate=200 --shrink=0 --workers=1 --dry-run --cron=@daily")))
 	err := errors.Join(decoder.Decode(&config), decoder.Decode(&document))
 	data, _ := json.Marshal(document)
 	archive, _ := base64.StdEncoding.DecodeString(config.BinaryData["files.tar.gz"])
@@ -377,7 +378,7 @@ func TestPrintedManifestsNeedNoChecker(t *testing.T) {
 	cluster.start(job, map[string][]byte{"task.json": []byte(config.Data["task.json"]), "files.tar.gz": archive})
 	cluster.running.Wait()
 	pod := cluster.pods[0]
-	if cluster.pods = nil; *pod.exit != 1 || !regexp.MustCompile(`(?s)repeat: .*workload: local-reads`).MatchString(pod.log()) {
+	if cluster.pods = nil; *pod.exit != 1 || !regexp.MustCompile(`(?s)INVALID.*workload: local-reads`).MatchString(pod.log()) {
 		t.Errorf("exit status %d\n%s", *pod.exit, pod.log())
 	}
 }

@@ -9,14 +9,13 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/simulation/reference"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // A fault says which abilities it needs, and a simulation which ones it has. Nothing but this test notices if the two
 // fit although the simulation has no code for the fault. Package simulation has the same test for libraries.
-func TestEveryFaultTakesEffectInEverySimulationThatClaimsIt(t *testing.T) {
+func TestEveryFaultTakesEffectInASimulationThatClaimsIt(t *testing.T) {
 	testenv.Slow(t)
 	plan := harness.DefaultPlan()
 	plan.Seed = 1
@@ -24,36 +23,20 @@ func TestEveryFaultTakesEffectInEverySimulationThatClaimsIt(t *testing.T) {
 	plan.Rate = 20
 	plan.TimeLimit = 10 * time.Second
 	plan.Runs = t.TempDir()
-
-	t.Run("reference nodes", func(t *testing.T) {
-		injectEach(t, reference.Works, func(o harness.RunOptions) ([]histories.Event, error) {
-			simulation, err := o.NewSimulation(plan)
-			if err != nil {
-				return nil, err
-			}
-			_, report, err := simulation.Run(t.Context())
-			if err != nil {
-				return nil, err
-			}
-			return report.History, nil
-		})
-	})
-	t.Run("program", func(t *testing.T) {
-		t.Cleanup(virtual.EndSimulators)
-		plan.System = "../../docs/examples/raftnode.yaml"
-		plan.Cluster = virtual.Cluster
-		plan.ResolveSystem("")
-		described, err := harness.Describe(t.Context(), plan)
+	plan.System = "../../docs/examples/raftnode.yaml"
+	plan.Cluster = virtual.Cluster
+	plan.ResolveSystem("")
+	t.Cleanup(virtual.EndSimulators)
+	described, err := harness.Describe(t.Context(), plan)
+	if err != nil {
+		t.Fatal(err)
+	}
+	injectEach(t, described.Works, func(o harness.RunOptions) ([]histories.Event, error) {
+		result, err := o.Run(t.Context(), plan)
 		if err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
-		injectEach(t, described.Works, func(o harness.RunOptions) ([]histories.Event, error) {
-			result, err := o.Run(t.Context(), plan)
-			if err != nil {
-				return nil, err
-			}
-			return result.Report.History, nil
-		})
+		return result.Report.History, nil
 	})
 }
 

@@ -1,7 +1,4 @@
 // Package kinds checks that every kind of run gives the same verdict for the same store.
-//
-// The simulation of the reference node cannot run another store, and its nodes have neither logs nor secrets. Its own
-// tests give its clients the first two bugs of the table.
 package kinds
 
 import (

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
-// Package harness tests the other variations, whose faults the simulator of the reference node has.
+// Package harness tests the other variations with the adapter in Go.
 func TestAVariationInjectsItsFaultAndDoesNotAccuseAWholeProgram(t *testing.T) {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)

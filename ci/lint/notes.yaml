@@ -215,7 +215,6 @@
     The note is about a file that only explains a run, and from which no checker decides.
   notes:
     - "cli: the reports of the run do not name"
-    - "cli: warning: the search has no page"
     - "deploy: saveKeys adds err"
     - "deploy: the times of the log of %s were"
     - "harness: %s has the stacks of the running nodes"
@@ -318,7 +317,6 @@
     - "deploy: explainExit adds launch.ReadyAdvice"
     - "deploy: some faults could not be healed: %v"
     - "deploy: the healing of faults is not verified, but"
-    - "harness: the simulation ended early"
     - "members: the leader %s was still in a joint"
     - "rundir: the cluster did not recover"
     - "simulator: exited adds launch.ReadyAdvice"
@@ -426,8 +424,6 @@
     that the system file promises, makes the search invalid or unknown instead.
   notes:
     - "drawn: which the description of the system does"
-    - "harness: nothing is drawn, because the drawn test of"
-    - "harness: the drawn tests of"
     - "search: %d or more Raft groups, which did not"
     - "search: a preload of %s, which the system did"
     - "search: noteAccident adds mask.Lines(words.Short(strings.Join(details, ; ), maxDetails))"
@@ -444,10 +440,8 @@
 - complete: >-
     The note is about the course of the search, its measurements or its reports. Every test is judged in the same way.
   notes:
-    - "cli: first ran the script of a rule, or"
-    - "cli: searchOf adds onlyLowestSeed"
-    - "cli: sweep adds onlyLowestSeed"
     - "cli: warning: the checksum of %s differs from that"
+    - "cli: warning: this plan is from real processes or"
     - "compare: all nodes run in network namespaces, since one"
     - "compare: the systems ran in virtual time, so the"
     - "jobs: the results are from %s; states and kinds"
@@ -468,7 +462,6 @@
   notes:
     - "cli: explore adds mask.Lines(err.Error())"
     - "cli: note: the harness will fail in %d of"
-    - "cli: searchOf adds mask.Lines(r.Error)"
     - "jobs: Exploration adds r.lost"
     - "lab: The test is incomplete, because"
     - "search: a finding does not count as known: %s"
@@ -536,7 +529,6 @@
   notes:
     - "announce: Note adds note: + text"
     - "checkers: Skipped adds why"
-    - "cli: searchOf adds slices.Concat(r.Lost, r.Notes)"
     - "historyfile: conclude adds h.describe()"
     - "historyfile: note adds text"
     - "jepsen: report adds note.text"

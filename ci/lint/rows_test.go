@@ -131,6 +131,6 @@ func testNames(root string) (map[string]bool, error) {
 		return nil
 	}
 	return names, errors.Join(filepath.WalkDir(filepath.Join(root, "raftnode"), note),
-		filepath.WalkDir(filepath.Join(root, "internal", "simulation", "reference"), note),
+		filepath.WalkDir(filepath.Join(root, "internal", "virtual"), note),
 		filepath.WalkDir(filepath.Join(root, "ci", "etcdraft"), note))
 }

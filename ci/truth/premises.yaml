@@ -323,16 +323,16 @@
 - check: internal/run/disturb.ChangeVote
   shows: The change was neither completed nor refused in time.
   phrases: [a membership change of NODE does not end]
-- check: internal/simulation/reference.demandAnswer
+- check: internal/checkers/service.Probes
   shows: The simulation has connected a quorum, whose requests failed.
   phrases: [a quorum that can elect a leader does not serve]
-- check: internal/simulation/reference.send
+- check: internal/checkers/service.Probes
   shows: The answer lacks a write that was acknowledged before its request.
   phrases: [an answer of NODE is stale]
-- check: internal/simulation/reference.beforeOperation
+- check: internal/checkers/service.Probes
   shows: A start from the disk as a crash would leave it has failed.
   phrases: [the node NODE would not recover from a crash]
-- check: internal/simulation/reference.demandMembers
+- check: internal/checkers/service.Probes
   shows: The change of the members failed until the time was over.
   phrases: [the members could not be changed to make NODE a voter again]
 

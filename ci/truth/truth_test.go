@@ -47,17 +47,16 @@ var (
 // drawn faults.
 func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Run) {
 	t.Helper()
+	t.Cleanup(virtual.EndSimulators)
 	simulate := func(plan harness.Plan, options harness.RunOptions) {
 		plan.Runs = t.TempDir()
-		simulation, err := options.NewSimulation(plan)
+		plan.Cluster = virtual.Cluster
+		plan.Settings = []string{"snapshot-entries=20", "keep-entries=5"}
+		result, err := options.Run(t.Context(), plan)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, run, err := simulation.Run(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		runs = append(runs, run)
+		runs = append(runs, result.Report)
 	}
 	for _, name := range ruleNames {
 		rule, _ := rules.Named(name) // The simulation refuses an unknown rule.

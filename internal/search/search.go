@@ -11,8 +11,7 @@
 // system.
 //
 // The table in turns.go gives the sources their shares. Packages trial, subject and sources describe real runs. The
-// other subpackages do not import harness, so [harness.Sweep], which simulates reference nodes in memory, and package
-// simulation, which runs inside go test, can use them too.
+// other subpackages do not import harness, so package simulation, which runs inside go test, can use them too.
 package search
 
 import (

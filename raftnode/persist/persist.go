@@ -1,5 +1,5 @@
 // Package persist connects a replica to its disk: it opens both, writes the replica's output, and saves and
-// receives snapshots. Package server does that in real time, package internal/simulation/reference in virtual time.
+// receives snapshots.
 package persist
 
 import (

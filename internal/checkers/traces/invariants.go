@@ -114,7 +114,7 @@ func (c *Invariants) check(ctx context.Context, run *checkers.Run) checkers.Resu
 }
 
 // withoutDetectableBreaches returns a run in which damage that checksums must detect does not allow a node to restart
-// with less data. A sweep of simulations checks its events in that way, so the saved run of a seed must do the same.
+// with less data. The former simulator of the reference node has judged its stored runs in that way.
 // Real runs keep the allowance, because the size of the last write before a kill is only estimated.
 func withoutDetectableDamage(run *checkers.Run) *checkers.Run {
 	strict := *run

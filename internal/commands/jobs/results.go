@@ -2,7 +2,6 @@ package jobs
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -64,12 +62,12 @@ func (r *run) results() *Results {
 	for i, w := range r.workers {
 		switch {
 		case w.part == nil && w.found:
-			w.problem = "it has reported " + w.finding() + ", but then: " + w.problem
+			w.problem = "it has reported a finding, but then: " + w.problem
 		case w.part == nil:
 		case w.part.Error != "":
 			w.problem = w.part.local(w.part.Error)
 		case w.found && w.part.Progress.Findings == 0:
-			w.problem = "a pod was lost with " + w.finding() + ", which the next pod did not find again"
+			w.problem = "a pod was lost with a finding, which the next pod did not find again"
 		default:
 			results.parts = append(results.parts, w.part)
 			continue
@@ -78,37 +76,6 @@ func (r *run) results() *Results {
 	}
 	return results
 }
-
-// Sweep joins the results of checker simulate --json.
-func (r *Results) Sweep() (*harness.SweepResult, error) {
-	all := &harness.SweepResult{Judged: make(map[harness.Status]uint64), Lost: r.lost}
-	var covered []results.Coverage
-	for _, p := range r.parts {
-		var one harness.SweepResult
-		if err := json.Unmarshal(p.Output, &one); err != nil {
-			all.Error = "read the result of a worker: " + err.Error() // the findings of the others count
-			continue
-		}
-		all.Error = cmp.Or(all.Error, mask.Lines(one.Error))
-		for status, seeds := range one.Judged {
-			all.Judged[status] += seeds
-		}
-		all.Findings = append(all.Findings, secrets.Rewrite(one.Findings, mask.Lines)...)
-		all.Virtual += one.Virtual
-		all.Replaced += one.Replaced
-		all.Scripts += one.Scripts
-		all.Notes = lists.Union(all.Notes, one.Notes)
-		if one.Coverage != nil {
-			covered = append(covered, *one.Coverage)
-		}
-	}
-	all.Coverage = new(coverage.Merge(covered))
-	all.Trim(r.collect)
-	return all, nil
-}
-
-// IsFinding reports whether a seed stops the other workers. An undecided one does not.
-func IsFinding(f harness.Finding) bool { return f.Status != harness.StatusUnknown }
 
 // Night joins the results of checker nightly, as checker nightly merge does. The command repeats the whole of it.
 func (r *Results) Night(command string) (*results.Night, string, error) {

@@ -3,7 +3,6 @@ package jobs
 import (
 	"cmp"
 	"crypto/rand"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -57,7 +56,6 @@ type worker struct {
 	part     *part    // its result, once it is fetched
 	progress Progress // of its latest pod
 	found    bool     // one of its pods has reported a finding
-	seed     uint64   // the lowest with such a finding; 0 in a search
 	attempts int      // pods that were lost
 	problem  string   // the latest reason why it has no result
 }
@@ -73,14 +71,6 @@ const (
 
 func (w *worker) isAwaited() bool { return w.state == workerAwaited }
 
-// finding describes what the worker has reported. With its seed a finding can be repeated even if its run is lost.
-func (w *worker) finding() string {
-	if w.seed == 0 {
-		return "a finding"
-	}
-	return fmt.Sprintf("a finding at seed %d", w.seed)
-}
-
 func (w *worker) abandon(why string) {
 	w.state = workerAbandoned
 	w.problem = why
@@ -94,7 +84,7 @@ type pod struct {
 	platform     clusters.Platform // known once it was loaded
 	transferring bool              // a pod has one transfer at a time
 	errors       int               // transfers in a row that have failed
-	until        *uint64           // the last request to stop that it has got
+	isStopped    bool              // it has got the request to stop
 	progress     Progress
 }
 
@@ -122,17 +112,17 @@ const (
 	stepNone  step = iota
 	stepLoad       // send the checker
 	stepStart      // send the files and the task
-	stepStop       // send the last seed to simulate
+	stepStop       // ask it to stop
 	stepFetch      // get the results
 )
 
 // nextStep returns what a running pod needs next. The pod is ready if its init container has ended.
 func (r *run) nextStep(p *pod, ready bool) step {
-	until, stop := r.stopOf(&r.workers[p.index])
+	stop := r.shouldStop(&r.workers[p.index])
 	switch {
 	case p.transferring:
 		return stepNone
-	case stop && until == 0 && p.stage < podStarted: // giveUp abandons its worker
+	case stop && p.stage < podStarted: // giveUp abandons its worker
 		return stepNone
 	case !ready && p.stage == podEmpty:
 		return stepLoad
@@ -140,7 +130,7 @@ func (r *run) nextStep(p *pod, ready bool) step {
 		return stepNone
 	case p.progress.Ended:
 		return stepFetch
-	case stop && (p.until == nil || until < *p.until):
+	case stop && !p.isStopped:
 		return stepStop
 	case p.stage < podStarted:
 		return stepStart
@@ -148,26 +138,20 @@ func (r *run) nextStep(p *pod, ready bool) step {
 	return stepNone
 }
 
-// stopOf reports whether a worker should stop, and the last seed that it must simulate before that; 0 for none. So the
-// finding of a sweep is its lowest seed that fails, as on one machine. A worker with a finding ends by itself.
-func (r *run) stopOf(w *worker) (until uint64, stop bool) {
+// shouldStop reports whether a worker is not needed any more. A worker with a finding ends by itself.
+func (r *run) shouldStop(w *worker) bool {
 	if !r.interrupted.IsZero() {
-		return 0, true
+		return true
 	}
-	if r.Task.Collect {
-		return 0, false
+	if r.Task.Collect || w.found {
+		return false
 	}
-	var seeds []uint64
 	for _, p := range r.pods {
 		if p.progress.Findings > 0 {
-			seeds = append(seeds, p.progress.Seed)
+			return true
 		}
 	}
-	if len(seeds) == 0 {
-		return 0, false
-	}
-	until = slices.Min(seeds)
-	return until, until > 0 || !w.found
+	return false
 }
 
 // noteProgress records the latest line of a pod's log.
@@ -182,10 +166,9 @@ func (r *run) noteProgress(now Progress) {
 	}
 	p.progress = now
 	r.lastNews = time.Now()
-	if now.Findings > 0 && (!w.found || now.Seed < w.seed) {
+	if now.Findings > 0 && !w.found {
 		w.found = true
-		w.seed = now.Seed
-		r.say("worker %d has %s", p.index+1, w.finding())
+		r.say("worker %d has a finding", p.index+1)
 	}
 	if p.stage != podLost {
 		w.progress = now
@@ -243,10 +226,8 @@ func (r *run) giveUp() {
 		case !w.isAwaited():
 		case hopeless:
 			w.abandon(cmp.Or(r.expired, w.problem, r.problem, "it has stopped reporting its progress"))
-		case !active[i]:
-			if until, stop := r.stopOf(w); stop && until == 0 {
-				w.abandon("it was stopped before it began")
-			}
+		case !active[i] && r.shouldStop(w):
+			w.abandon("it was stopped before it began")
 		}
 	}
 }

@@ -11,19 +11,17 @@ import (
 
 func TestOnlyTheWorkersWithoutAFindingAreStopped(t *testing.T) {
 	r := &run{Job: new(Job), pods: map[string]*pod{"a": {}, "b": {}}}
-	check := func(what string, w worker, wantUntil uint64, wantStop bool) {
-		if until, stop := r.stopOf(&w); until != wantUntil || stop != wantStop {
-			t.Errorf("%s: %d, %t", what, until, stop)
+	check := func(what string, w worker, want bool) {
+		if got := r.shouldStop(&w); got != want {
+			t.Errorf("%s: %t", what, got)
 		}
 	}
-	check("without a finding", worker{}, 0, false)
+	check("without a finding", worker{}, false)
 	r.pods["a"].progress = Progress{Findings: 1}
-	check("another one of a search", worker{}, 0, true)
-	check("the one that shrinks it", worker{found: true}, 0, false)
-	r.pods["a"].progress, r.pods["b"].progress = Progress{Findings: 1, Seed: 9}, Progress{Findings: 1, Seed: 4}
-	check("of a sweep", worker{found: true}, 4, true)
+	check("another one of a search", worker{}, true)
+	check("the one that shrinks it", worker{found: true}, false)
 	r.Task.Collect = true
-	check("with --collect", worker{}, 0, false)
+	check("with --collect", worker{}, false)
 }
 
 func TestWorkersAreGivenUpOnlyWithoutNews(t *testing.T) {
@@ -44,28 +42,24 @@ func withPod(stage podStage) (*run, *pod) {
 }
 
 func TestAPodGetsTheStepThatItNeedsNext(t *testing.T) {
-	findingAt := func(seed uint64) func(*run, *pod) {
-		return func(r *run, _ *pod) { r.pods["b"] = &pod{index: 1, progress: Progress{Findings: 1, Seed: seed}} }
-	}
+	finding := func(r *run, _ *pod) { r.pods["b"] = &pod{index: 1, progress: Progress{Findings: 1}} }
 	for name, c := range map[string]struct {
 		stage  podStage
 		ready  bool
 		change func(*run, *pod)
 		want   step
 	}{
-		"new":                         {stage: podEmpty, want: stepLoad},
-		"between its containers":      {stage: podLoaded, want: stepNone},
-		"loaded":                      {stage: podLoaded, ready: true, want: stepStart},
-		"loaded without an answer":    {stage: podEmpty, ready: true, want: stepStart},
-		"working":                     {stage: podStarted, ready: true, want: stepNone},
-		"in a transfer":               {podLoaded, true, func(_ *run, p *pod) { p.transferring = true }, stepNone},
-		"ended":                       {podStarted, true, func(_ *run, p *pod) { p.progress.Ended = true }, stepFetch},
-		"working beside a finding":    {podStarted, true, findingAt(0), stepStop},
-		"not needed after a finding":  {podLoaded, true, findingAt(0), stepNone},
-		"needed for the seeds before": {podLoaded, true, findingAt(9), stepStop},
-		"told of that seed":           {podLoaded, true, func(r *run, p *pod) { findingAt(9)(r, p); p.until = new(uint64(9)) }, stepStart},
-		"told of a later seed":        {podStarted, true, func(r *run, p *pod) { findingAt(4)(r, p); p.until = new(uint64(9)) }, stepStop},
-		"interrupted":                 {podStarted, true, func(r *run, _ *pod) { r.interrupted = time.Now() }, stepStop},
+		"new":                        {stage: podEmpty, want: stepLoad},
+		"between its containers":     {stage: podLoaded, want: stepNone},
+		"loaded":                     {stage: podLoaded, ready: true, want: stepStart},
+		"loaded without an answer":   {stage: podEmpty, ready: true, want: stepStart},
+		"working":                    {stage: podStarted, ready: true, want: stepNone},
+		"in a transfer":              {podLoaded, true, func(_ *run, p *pod) { p.transferring = true }, stepNone},
+		"ended":                      {podStarted, true, func(_ *run, p *pod) { p.progress.Ended = true }, stepFetch},
+		"working beside a finding":   {podStarted, true, finding, stepStop},
+		"not needed after a finding": {podLoaded, true, finding, stepNone},
+		"asked to stop":              {podStarted, true, func(r *run, p *pod) { finding(r, p); p.isStopped = true }, stepNone},
+		"interrupted":                {podStarted, true, func(r *run, _ *pod) { r.interrupted = time.Now() }, stepStop},
 	} {
 		r, p := withPod(c.stage)
 		if c.change != nil {
@@ -122,15 +116,15 @@ func TestAFindingEndsTheWaitForWorkersThatHaveNotBegun(t *testing.T) {
 	}
 }
 
-func TestTheSeedOfAFindingIsNamedEvenIfItsResultIsLost(t *testing.T) {
+func TestAFindingIsNamedEvenIfItsResultIsLost(t *testing.T) {
 	r, p := withPod(podStarted)
-	r.noteProgress(Progress{Pod: "a", Findings: 1, Seed: 9})
-	r.noteProgress(Progress{Pod: "a", Findings: 2, Seed: 7, Ended: true})
+	r.noteProgress(Progress{Pod: "a", Findings: 1})
+	r.noteProgress(Progress{Pod: "a", Findings: 2, Ended: true})
 	for range maxStepErrors {
 		r.noteTransfer(p, io.ErrUnexpectedEOF)
 	}
 	lost := r.results().lost
-	if !strings.Contains(lost[0], "a finding at seed 7, but then: unexpected EOF") || strings.Contains(lost[1], "finding") {
+	if !strings.Contains(lost[0], "a finding, but then: unexpected EOF") || strings.Contains(lost[1], "finding") {
 		t.Errorf("%q", lost)
 	}
 }

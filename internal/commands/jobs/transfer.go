@@ -34,9 +34,8 @@ func (r *run) begin(ctx context.Context, p *pod, next step) {
 			r.anyStarted = true
 		})
 	case stepStop:
-		until, _ := r.stopOf(w)
-		stop := func(ctx context.Context) error { return r.put(ctx, p, stopFile, fmt.Append(nil, until)) }
-		r.transfer(ctx, p, stop, func() { p.until = &until })
+		stop := func(ctx context.Context) error { return r.put(ctx, p, stopFile, nil) }
+		r.transfer(ctx, p, stop, func() { p.isStopped = true })
 	case stepFetch:
 		var fetched *part
 		fetch := func(ctx context.Context) (err error) {

@@ -31,7 +31,7 @@ const (
 	controlDir  = "control"
 	filesFile   = "files.tar.gz"
 	taskFile    = "task.json" // arrives after filesFile
-	stopFile    = "stop"      // the last seed to simulate, or 0 to stop at once
+	stopFile    = "stop"      // the command must stop
 	releaseFile = "release"   // the results have arrived
 
 	runsDir    = "runs"
@@ -47,9 +47,8 @@ const (
 
 // Progress is a line in the log of a worker.
 type Progress struct {
-	Done     int    `json:"done"`
-	Findings int    `json:"findings"`
-	Seed     uint64 `json:"seed,omitempty"` // the lowest of a sweep with a finding
+	Done     int `json:"done"`
+	Findings int `json:"findings"`
 
 	Pod     string `json:"pod"`
 	Seconds int    `json:"seconds"` // shows that the worker is alive
@@ -68,7 +67,6 @@ type result struct {
 type Worker struct {
 	mu       sync.Mutex
 	progress Progress
-	until    uint64 // the last seed to simulate; 0: no limit
 }
 
 // Report sets the progress.
@@ -78,16 +76,6 @@ func (w *Worker) Report(p Progress) {
 		defer w.mu.Unlock()
 		w.progress = p
 	}
-}
-
-// Skips reports whether a seed comes after the finding of another worker.
-func (w *Worker) Skips(seed uint64) bool {
-	if w == nil {
-		return false
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.until > 0 && seed > w.until
 }
 
 // Execute runs a command line of the checker in a worker.
@@ -163,7 +151,6 @@ func work(ctx context.Context, root string, out io.Writer, execute Execute) (har
 	mirror := filepath.Join(root, mirrorDir)
 	args := slices.Insert(task.Args, 1, fmt.Sprintf("--shard=%d/%d", index+1, task.Workers), "--runs="+runs)
 	w := new(Worker)
-	w.readStop(root) // the file exists if another worker had a finding before
 	if !task.Attached {
 		status, err := execute(ctx, w, args, out)
 		printFailures(out, runs, mirror)
@@ -208,18 +195,6 @@ func (w *Worker) current() Progress {
 	return w.progress
 }
 
-// readStop reads the checker's request to stop, if there is one, and reports whether the command must stop at once.
-func (w *Worker) readStop(root string) (atOnce bool) {
-	var until uint64
-	if err := readJSON(filepath.Join(root, controlDir, stopFile), &until); err != nil {
-		return false
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.until = until
-	return until == 0
-}
-
 // publish prints the progress and obeys the files of the checker, until that has fetched the results. A worker that is
 // evicted before then fails, so that Kubernetes retries it.
 func (w *Worker) publish(ctx context.Context, root string, out io.Writer, stop func(), ended <-chan error) error {
@@ -238,7 +213,7 @@ func (w *Worker) publish(ctx context.Context, root string, out io.Writer, stop f
 		if ctx.Err() != nil {
 			return errors.New("the worker was terminated")
 		}
-		if w.readStop(root) {
+		if files.Exists(filepath.Join(root, controlDir, stopFile)) {
 			stop()
 		}
 		now := w.current()

@@ -136,22 +136,6 @@ func TestAWorkerRunsItsShardInTheMirrorAndReturnsItsResult(t *testing.T) {
 	}
 }
 
-func TestAWorkerSkipsTheSeedsAfterAnEarlierFinding(t *testing.T) {
-	j, _ := localTask(t)
-	root := podWith(t, j)
-	putFile(t, root, stopFile, "40")
-	status, err := Work(t.Context(), []string{"run", root}, nil, io.Discard,
-		func(_ context.Context, w *Worker, _ []string, _ io.Writer) (harness.Status, error) {
-			if w.Skips(40) || !w.Skips(41) {
-				t.Errorf("the last seed is %d", w.until)
-			}
-			return harness.StatusUnknown, nil
-		})
-	if status != harness.StatusUnknown || err != nil {
-		t.Errorf("%s, %v", status, err)
-	}
-}
-
 func TestAnEvictedWorkerFailsUnlessItHasAViolation(t *testing.T) {
 	for status, wantError := range map[harness.Status]bool{harness.StatusValid: true, harness.StatusInvalid: false} {
 		j, _ := localTask(t)

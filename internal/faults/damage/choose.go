@@ -11,9 +11,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
-// Written maps the path of each file, relative to the data directory, to the number of bytes written to it. Zeros at
-// the end of a file do not count, because some programs preallocate their files.
-type Written map[string]int64
+// writtenBytes maps the path of each file, relative to the data directory, to the number of bytes written to it. Zeros
+// at the end of a file do not count, because some programs preallocate their files.
+type writtenBytes map[string]int64
 
 // numbers matches the decimal and hexadecimal numbers in a name.
 var numbers = lazy.Compile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`)
@@ -21,7 +21,7 @@ var numbers = lazy.Compile(`[0-9a-fA-F]*[0-9][0-9a-fA-F]*`)
 // Choose returns a random file that is not empty, or "" if there is none. Files whose paths differ only in numbers,
 // such as the segments of a log, count as one kind. All kinds are equally likely, because the small file that holds the
 // vote matters as much as a large log.
-func (w Written) Choose(random *rand.Rand) string {
+func (w writtenBytes) Choose(random *rand.Rand) string {
 	byKind := make(map[string][]string)
 	for _, name := range slices.Sorted(maps.Keys(w)) {
 		if w[name] > 0 {
@@ -46,7 +46,7 @@ const edgeBytes = 128
 
 // ChooseByte returns a random offset in a file. It aims a quarter of its choices at the header and an eighth at the
 // trailer, which a uniform choice would seldom hit in a large file.
-func (w Written) ChooseByte(random *rand.Rand, name string) int64 {
+func (w writtenBytes) ChooseByte(random *rand.Rand, name string) int64 {
 	size := w[name]
 	switch random.IntN(8) {
 	case 0, 1:
@@ -60,7 +60,7 @@ func (w Written) ChooseByte(random *rand.Rand, name string) int64 {
 // Following returns the number of written bytes after the offset at, for [Reply].Following. It returns [math.MaxInt32]
 // if the file cannot end with an interrupted write. wal is the pattern in [Request].WAL. If it is not empty, only the
 // last matching file of each directory can end that way.
-func (w Written) Following(name string, at int64, wal string) int64 {
+func (w writtenBytes) Following(name string, at int64, wal string) int64 {
 	mayBeTorn := faultspec.MatchesFile(wal, name)
 	for other, size := range w {
 		isLater := other > name && size > 0 && path.Dir(other) == path.Dir(name)

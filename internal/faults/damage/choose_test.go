@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-var stored = Written{
+var stored = writtenBytes{
 	"log/000a.wal": 1 << 20, "log/000b.wal": 1 << 20, "log/000c.wal": 1 << 20, "snap/0009.snap": 900,
 	"vote": 16, "lock": 0,
 }

@@ -237,12 +237,12 @@ func (f dataFiles) copy(from, to string) (int64, error) {
 }
 
 // choose returns a random matching file, and the written sizes of all matching files.
-func (f dataFiles) choose(random *rand.Rand) (name string, written Written, err error) {
+func (f dataFiles) choose(random *rand.Rand) (name string, written writtenBytes, err error) {
 	files, err := f.list(f.dir)
 	if err != nil {
 		return "", nil, err
 	}
-	written = make(Written)
+	written = make(writtenBytes)
 	for _, file := range files {
 		if written[file], err = f.written(path.Join(f.dir, file)); err != nil {
 			return "", nil, err

@@ -1,7 +1,7 @@
 // Package diskrules decides whether an operation on a faulty disk waits, fails or has its data corrupted. The disk
-// layer of real runs, the kernel of simulated programs and the simulator of the reference node all call [Set.Judge], so
-// a disk fault means the same in each of them. The caller supplies the time and the random numbers, which keeps the
-// decisions of a simulation repeatable.
+// layer of real runs and the kernel of simulated programs both call [Set.Judge], so a disk fault means the same in
+// each of them. The caller supplies the time and the random numbers, which keeps the decisions of a simulation
+// repeatable.
 package diskrules
 
 import (

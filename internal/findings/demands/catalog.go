@@ -3,6 +3,37 @@
 package demands
 
 var catalog = []Demand{
+	// internal/checkers/service
+	{
+		Key:     "quorum-served",
+		Checker: Progress,
+		Class:   Liveness,
+		Met:     "bare quorums served",
+		Unmet:   "a quorum that can elect a leader does not serve",
+		Excuses: NeedsEveryNode,
+	},
+	// internal/checkers/service
+	{
+		Key:     "answer-current",
+		Checker: Progress,
+		Class:   Safety,
+		Unmet:   "an answer of NODE is stale",
+	},
+	// internal/checkers/service
+	{
+		Key:     "crash-survived",
+		Checker: Progress,
+		Class:   Safety,
+		Unmet:   "the node NODE would not recover from a crash",
+	},
+	// internal/checkers/service
+	{
+		Key:     "members-restored",
+		Checker: Membership,
+		Class:   Liveness,
+		Unmet:   "the members could not be changed to make NODE a voter again",
+		Excuses: DuringFaults,
+	},
 	// internal/run/checks/absences
 	{
 		Key:     "leader-stays",
@@ -358,36 +389,5 @@ var catalog = []Demand{
 		Met:     "NODE served a read without further writes",
 		Unmet:   "the node NODE serves no read in an idle cluster",
 		Excuses: NeedsEveryNode,
-	},
-	// internal/simulation/reference
-	{
-		Key:     "quorum-served",
-		Checker: Progress,
-		Class:   Liveness,
-		Met:     "bare quorums served",
-		Unmet:   "a quorum that can elect a leader does not serve",
-		Excuses: NeedsEveryNode,
-	},
-	// internal/simulation/reference
-	{
-		Key:     "answer-current",
-		Checker: Progress,
-		Class:   Safety,
-		Unmet:   "an answer of NODE is stale",
-	},
-	// internal/simulation/reference
-	{
-		Key:     "crash-survived",
-		Checker: Progress,
-		Class:   Safety,
-		Unmet:   "the node NODE would not recover from a crash",
-	},
-	// internal/simulation/reference
-	{
-		Key:     "members-restored",
-		Checker: Membership,
-		Class:   Liveness,
-		Unmet:   "the members could not be changed to make NODE a voter again",
-		Excuses: DuringFaults,
 	},
 }

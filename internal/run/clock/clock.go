@@ -1,8 +1,6 @@
 // Package clock lets one piece of code wait and run concurrently in every kind of time.
 //
-// Real runs and the bubbles of testing/synctest use [Goroutines]. The simulation of the reference node has a [Clock] of
-// its own, which runs coroutines on one timeline. Code that is to work there must not start a goroutine, wait on a
-// channel or use package time: it uses a [Group] and [Sleep] instead, and holds no lock while it waits.
+// Real runs and the bubbles of testing/synctest use [Goroutines].
 package clock
 
 import (

@@ -81,7 +81,7 @@ func (g *Group) Await(ctx context.Context) (returned bool, err error) {
 		wait(ctx, Never)
 		g.mu.Lock()
 	}
-	defer g.mu.Unlock() // not earlier, because a simulation ends a waiting thread by a panic
+	defer g.mu.Unlock()
 	return g.running == 0, g.err
 }
 

@@ -18,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// The simulation of reference nodes makes these demands too.
 var (
 	TransferEnds = demands.Demand{
 		Key: histories.TransferEnds, Checker: demands.Progress, Class: demands.Liveness,

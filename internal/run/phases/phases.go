@@ -1,5 +1,4 @@
-// Package phases is the core of every kind of run: real processes, whole programs and libraries in virtual time, and
-// the simulation of the reference node.
+// Package phases is the core of every kind of run: real processes, and whole programs and libraries in virtual time.
 //
 // The caller first starts the nodes with the run's Starter. [Run.Test] then runs the clients under faults, heals the
 // faults, and goes through the ordered list of checks in checks.go. Each check is a package below internal/run/checks.

@@ -29,11 +29,6 @@ type keyScanner interface {
 	LookAtKeys(ctx context.Context, skipped map[string]int) map[string]keyscan.Report
 }
 
-// referenceCluster is the [Cluster] of simulated reference nodes, which knows their statuses without a request.
-type referenceCluster interface {
-	Status(node string) histories.Status
-}
-
 // playScript plays the script of the schedule in place of the workload.
 func (r *Run) playScript(ctx, working context.Context) error {
 	script := r.cluster.Script()
@@ -92,11 +87,7 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 			Rejoin:      rejoins.Check{Env: env, Members: r.Members}.Demand,
 		},
 	}
-	if reference, is := r.cluster.(referenceCluster); is {
-		c.Status = func(_ context.Context, node string) histories.Status { return reference.Status(node) }
-		c.IsReference = true
-		c.AsksNodes = true
-	} else if env.Statuses.Ask != nil || env.ReadsLogs() {
+	if env.Statuses.Ask != nil || env.ReadsLogs() {
 		c.Status = r.latestStatus
 		c.AsksNodes = env.Can.Status != nil || env.Can.ClientStatus && env.Groups.Count <= 1
 		c.StaleStatuses = env.Can.Status == nil

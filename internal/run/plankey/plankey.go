@@ -45,20 +45,14 @@ type Trait uint8
 const (
 	// InProgram marks a key that applies to a Go program in virtual time.
 	InProgram Trait = 1 << iota
-	// InReference marks a key that applies to the simulation of reference nodes.
-	InReference
 	// ChoosesFaults marks a key with which a user chooses the faults, so that a search does not.
 	ChoosesFaults
 	// ExcludesScripts marks a key whose value a script would override. If the user sets it, a search runs no scripts.
 	ExcludesScripts
-	// AlwaysSaved marks a key that a search chooses at random, and that every release has saved in the plan of a run. A
-	// plan that sets all of these keys is taken for a saved run, which a simulation repeats without new choices.
-	AlwaysSaved
 	// Searched marks a key whose default a search replaces by a value that it draws or derives from its measurements.
 	Searched
 
-	onlyReal   Trait = 0
-	everywhere       = InProgram | InReference
+	onlyReal Trait = 0
 )
 
 // SystemOfFile is the value of [System] which means that [SystemFile] describes the system.
@@ -128,11 +122,6 @@ func SetOf(isSet func(name string) bool) Set {
 // HasAny reports whether the set has a key with a trait.
 func (s Set) HasAny(trait Trait) bool {
 	return slices.ContainsFunc(All, func(key *Key) bool { return s[key] && key.Is(trait) })
-}
-
-// HasAll reports whether the set has every key with a trait.
-func (s Set) HasAll(trait Trait) bool {
-	return !slices.ContainsFunc(All, func(key *Key) bool { return !s[key] && key.Is(trait) })
 }
 
 // With returns a copy of the set that also has these keys.

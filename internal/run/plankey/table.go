@@ -2,14 +2,14 @@ package plankey
 
 // This table defines the keys in the order in which the help shows them. Each key has a field in harness.Plan.
 var (
-	TimeLimit = add("time-limit", RunGroup, everywhere|ExcludesScripts|AlwaysSaved|Searched,
+	TimeLimit = add("time-limit", RunGroup, InProgram|ExcludesScripts|Searched,
 		"how long the clients run")
-	Overtime = add("overtime", RunGroup, everywhere,
+	Overtime = add("overtime", RunGroup, InProgram,
 		"how long the clients continue after the time limit while no write succeeds")
-	Seed = add("seed", RunGroup, everywhere, "random seed; 0 chooses one")
-	Name = add("name", RunGroup, everywhere,
+	Seed = add("seed", RunGroup, InProgram, "random seed; 0 chooses one")
+	Name = add("name", RunGroup, InProgram,
 		"name of the test, and of its directory in --runs (default <system>-<workload>)")
-	Runs     = add("runs", RunGroup, everywhere, "directory for the results")
+	Runs     = add("runs", RunGroup, InProgram, "directory for the results")
 	KeepData = add("keep-data", RunGroup, onlyReal, "keep the data directories of the nodes")
 
 	System = add("system", SystemGroup, InProgram,
@@ -26,13 +26,13 @@ var (
 	NodeEnv = add("node-env", SystemGroup, InProgram,
 		"environment variables for the nodes, NAME=VALUE, separated by commas; write a secret here or in --node-args as "+
 			"secret(env:NAME) or secret(file:PATH), so that it is not saved")
-	RaftGroups = add("groups", SystemGroup, everywhere|ExcludesScripts,
+	RaftGroups = add("groups", SystemGroup, InProgram|ExcludesScripts,
 		"number of Raft groups on each node, for systems that can have several; 0 for the system's default")
 
 	Cluster = add("cluster", ClusterGroup, onlyReal,
 		"where the nodes run: local (processes), netns (network namespaces), docker, ssh, kubernetes or virtual (in "+
 			"virtual time; not for conform, nor for the reference node, which has checker simulate)")
-	Nodes = add("nodes", ClusterGroup, everywhere|AlwaysSaved|Searched,
+	Nodes = add("nodes", ClusterGroup, InProgram|Searched,
 		"number of nodes; with ssh the number of hosts")
 	BasePort = add("base-port", ClusterGroup, onlyReal,
 		"local: first port of the nodes; 0 chooses free ports")
@@ -64,48 +64,48 @@ var (
 	LinkDelay = add("link-delay", ClusterGroup, InProgram,
 		"delay of every packet between nodes, up to 25ms, from the first operation to the last final read")
 
-	Workload = add("workload", ClientGroup, everywhere|ExcludesScripts|AlwaysSaved|Searched,
+	Workload = add("workload", ClientGroup, InProgram|ExcludesScripts|Searched,
 		"operations of the clients: a name that checker workloads lists")
-	Concurrency = add("concurrency", ClientGroup, everywhere|AlwaysSaved|Searched, "number of clients")
-	Rate        = add("rate", ClientGroup, everywhere|AlwaysSaved|Searched,
+	Concurrency = add("concurrency", ClientGroup, InProgram|Searched, "number of clients")
+	Rate        = add("rate", ClientGroup, InProgram|Searched,
 		"operations per second of all clients; 0 for no limit")
-	Load = add("load", ClientGroup, everywhere,
+	Load = add("load", ClientGroup, InProgram,
 		"load profile: steady, ramp (10% to 100% of --rate) or bursts (1s on, 1s off)")
-	Keys      = add("keys", ClientGroup, everywhere|AlwaysSaved|Searched, "number of keys in use at the same time")
-	OpsPerKey = add("ops-per-key", ClientGroup, everywhere,
+	Keys      = add("keys", ClientGroup, InProgram|Searched, "number of keys in use at the same time")
+	OpsPerKey = add("ops-per-key", ClientGroup, InProgram,
 		"operations on a key before a new key replaces it")
-	OpTimeout = add("op-timeout", ClientGroup, everywhere|AlwaysSaved|Searched,
+	OpTimeout = add("op-timeout", ClientGroup, InProgram|Searched,
 		"timeout of an operation; its result is then indeterminate. A final read has at least 1s")
-	Consistency = add("consistency", ClientGroup, everywhere,
+	Consistency = add("consistency", ClientGroup, InProgram,
 		"consistency model that the system promises, such as read-committed (default: the strictest of the workload)")
-	KeyDistribution = add("key-distribution", ClientGroup, everywhere,
+	KeyDistribution = add("key-distribution", ClientGroup, InProgram,
 		"how operations are spread over the keys: uniform (the default) or zipfian")
-	ValueSize = add("value-size", ClientGroup, everywhere|Searched,
+	ValueSize = add("value-size", ClientGroup, InProgram|Searched,
 		"register workloads: size of the largest values, such as 64KiB; 0B for small integers")
 	Preload = add("preload", ClientGroup, onlyReal|ExcludesScripts|Searched,
 		"amount of data to write before the test, such as 200MiB; all of it is read at the end")
-	Deletes = add("deletes", ClientGroup, everywhere, "register workloads: delete keys too")
-	Idle    = add("idle", ClientGroup, everywhere,
+	Deletes = add("deletes", ClientGroup, InProgram, "register workloads: delete keys too")
+	Idle    = add("idle", ClientGroup, InProgram,
 		"all clients pause from time to time, for at most this long; 0 for no pauses")
-	ExtraClients = add("extra-clients", ClientGroup, everywhere,
+	ExtraClients = add("extra-clients", ClientGroup, InProgram,
 		"register workloads: add clients that go on while others wait (default without --concurrency)")
 
-	Nemesis = add("nemesis", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
+	Nemesis = add("nemesis", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts|Searched,
 		"fault groups, faults or scenarios to inject, separated by commas (see checker faults), or all, or none")
-	NemesisInterval = add("nemesis-interval", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
+	NemesisInterval = add("nemesis-interval", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts|Searched,
 		"average time between the starts of two faults")
-	NemesisOverlap = add("nemesis-overlap", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|Searched,
+	NemesisOverlap = add("nemesis-overlap", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts|Searched,
 		"maximum number of active faults, not counting the steps of scenarios")
-	Stagger = add("stagger", FaultGroup, everywhere,
+	Stagger = add("stagger", FaultGroup, InProgram,
 		"let each entry of --nemesis first happen alone, if the time limit leaves a second for each (default in run and "+
 			"compare if you name several)")
-	Swarm = add("swarm", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts|AlwaysSaved,
+	Swarm = add("swarm", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts,
 		"use only a random subset of the faults, parameters and targets, at a random interval")
-	OutageLimit = add("outage-limit", FaultGroup, everywhere,
+	OutageLimit = add("outage-limit", FaultGroup, InProgram,
 		"maximum time without a quorum before the newest faults are healed early; 0 for no limit")
-	Schedule = add("schedule", FaultGroup, everywhere|ChoosesFaults|ExcludesScripts,
+	Schedule = add("schedule", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts,
 		"YAML file with the faults to inject, instead of random ones")
-	OptionalFaults = add("optional-faults", FaultGroup, everywhere,
+	OptionalFaults = add("optional-faults", FaultGroup, InProgram,
 		"entries of --nemesis to skip if they are not supported, instead of refusing the run; or none")
 	UpgradeTo = add("upgrade-to", FaultGroup, ExcludesScripts,
 		"release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds that fault "+
@@ -118,22 +118,22 @@ var (
 		"stop the run at the first violation that is detected while it runs")
 	Hold = add("hold", CheckGroup, onlyReal,
 		"keep the cluster and its faults for this long after a violation; Ctrl-C continues")
-	RecoveryLimit = add("recovery-limit", CheckGroup, everywhere|Searched,
+	RecoveryLimit = add("recovery-limit", CheckGroup, InProgram|Searched,
 		"maximum time until every node serves requests after all faults are healed")
-	ServeWithin = add("serve-within", CheckGroup, everywhere,
+	ServeWithin = add("serve-within", CheckGroup, InProgram,
 		"maximum time until an operation succeeds while faults leave a connected quorum; none turns the check off "+
 			"(default: the system's)")
-	MinOK = add("min-ok", CheckGroup, everywhere|Searched,
+	MinOK = add("min-ok", CheckGroup, InProgram|Searched,
 		"minimum number of successful operations; with fewer the verdict is unknown")
 	LogPattern = add("log-pattern", CheckGroup, InProgram,
 		"regular expression of log lines that make a run invalid, in addition to panics")
 	LogIgnore     = add("log-ignore", CheckGroup, InProgram, "regular expression of log lines to ignore")
 	ProbeEachNode = add("probe-each-node", CheckGroup, onlyReal,
 		"after healing, demand a write while each node in turn leads or is stopped")
-	ProbeFaults = add("probe-faults", CheckGroup, everywhere,
+	ProbeFaults = add("probe-faults", CheckGroup, InProgram,
 		"after healing, look for latent damage with these faults: pause, kill, partition, transfer, demote and limits")
-	CheckTimeout = add("check-timeout", CheckGroup, everywhere|Searched, "time limit of the checkers")
-	CheckMemory  = add("check-memory", CheckGroup, everywhere|Searched, "memory limit of the checkers")
+	CheckTimeout = add("check-timeout", CheckGroup, InProgram|Searched, "time limit of the checkers")
+	CheckMemory  = add("check-memory", CheckGroup, InProgram|Searched, "memory limit of the checkers")
 	Known        = add("known", CheckGroup, InProgram,
 		"known bugs to accept, separated by commas: shipped (the open bugs of a built-in system or library), or "+
 			"a YAML file with a list of entries")
@@ -142,7 +142,7 @@ var (
 	LibrarySnapshots = add("library-snapshots", CheckGroup, InProgram,
 		"in virtual time, let hashicorp/raft or dragonboat take a snapshot after this many entries, and compare the state "+
 			"machines; by default a search sets this in most tests")
-	RequireComplete = add("require-complete", CheckGroup, everywhere,
+	RequireComplete = add("require-complete", CheckGroup, InProgram,
 		"let Porcupine confirm all keys of a large history; --require-complete=false instead accepts a check that has "+
 			"found no violation but has not proven the model, which is otherwise unknown")
 )

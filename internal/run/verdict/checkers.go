@@ -33,8 +33,6 @@ type Options struct {
 	Workload     []checkers.Checker // the checkers of the workload
 	Registered   []checkers.Checker // those that the user has added
 	QuorumServes *service.QuorumServes
-	// Invariants is the evidence of a simulation that checked Raft's invariants as it ran, and wrote no traces.
-	Invariants *checkers.InvariantsEvidence
 
 	Traits                traits.Declared
 	AppliedTerms          bool                   // see [traces.Invariants]
@@ -76,7 +74,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 		&traces.Invariants{
 			AppliedTerms: o.AppliedTerms, Observed: program.Observed,
 			// The nodes of a program have clocks of their own, and many of their events have the same time.
-			OneClock: facts.Virtual && facts.Program == nil, Evidence: o.Invariants,
+			OneClock:    facts.Virtual && facts.Program == nil,
 			SharedClock: facts.SharedClock && !facts.Ended.IsZero(),
 		})
 	add(run.History != nil && statuses.Applies(run.History.Events), statuses.Checker{})

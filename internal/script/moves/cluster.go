@@ -69,7 +69,6 @@ type Cluster struct {
 	AsksNodes        bool // AsksNodes is true if a status is a new answer, and not a log line or an earlier poll.
 	StaleStatuses    bool // StaleStatuses is true if a status may be much older than the call that returns it.
 	NoDemotion       bool // NoDemotion is true if a node becomes a learner only by joining as one.
-	IsReference      bool // IsReference is true in the simulation of reference nodes.
 	Resets           bool // Resets is true if [Links.ConnectAndReset] can reset connections.
 	// RemovesDuplicates is true if the system applies each request ID once.
 	RemovesDuplicates bool

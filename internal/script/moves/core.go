@@ -114,11 +114,6 @@ func (s *core) May(kind Kind) bool {
 // HasOption reports whether the test of the script has an option.
 func (s *core) HasOption(name string) bool { return slices.Contains(s.cluster.Options, name) }
 
-// NeedReferenceNodes ends a script unless it runs in the simulation of reference nodes.
-func (s *core) NeedReferenceNodes() {
-	s.require(s.cluster.IsReference, "`checker simulate` without a system")
-}
-
 // Wait lets the time of a number of elections pass.
 func (s *core) Wait(elections float64) {
 	if s.isActive() {

@@ -236,10 +236,6 @@ func (s *Links) Throttle(node string) *Fault {
 	return s.faults.Inject(LimitRate.With("rate", rate), node)
 }
 
-// CutsStopSentMessages reports whether a cut also stops the delayed messages that are on their way. It does
-// everywhere except in the simulation of reference nodes.
-func (s *Links) CutsStopSentMessages() bool { return !s.core.cluster.IsReference }
-
 // ResetsConnections reports whether [Links.ConnectAndReset] loses what is sent over a cut link.
 func (s *Links) ResetsConnections() bool { return s.core.cluster.Resets }
 

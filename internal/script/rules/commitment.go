@@ -1,8 +1,6 @@
 package rules
 
 import (
-	"slices"
-
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
@@ -227,9 +225,6 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Links.Split(n[:2], n[2:])
 	tail := s.Clients.Tail(a, shortTail)
 	isCopied := s.Logs.Has(b, tail, 1)
-	if !s.Links.CutsStopSentMessages() {
-		holdFirstEntries(s, n[2:])
-	}
 	c := s.Leaders.AwaitVictory(n[2:]...)
 
 	// Let C replace the tail on A alone, while A's clients still wait.
@@ -244,43 +239,6 @@ func replacedWriteNotDenied(s *moves.Player) {
 	s.Links.Split([]string{b, voters[0]}, []string{b, voters[1]})
 	s.Expect(s.Leaders.TryServe(contestedElectionLimit, b) == b, "an entry of %s reached its voters before the cut", c)
 	s.Clients.Read(b)
-}
-
-// holdFirstEntries waits for an election among some nodes. If the statuses show a candidate whose votes are on their
-// way, it holds back what that node sends next.
-func holdFirstEntries(s *moves.Player, nodes []string) {
-	oldTerm := s.Nodes.Term(nodes[0])
-	isAboutToWin := func(node string) bool { return s.Nodes.Term(node) > oldTerm && hasVotesUnderWay(s, node, nodes) }
-	winner := -1
-	s.Watch(contestedElectionLimit, func() bool {
-		winner = slices.IndexFunc(nodes, isAboutToWin)
-		return winner >= 0 || slices.ContainsFunc(nodes, s.Nodes.Leads)
-	})
-	if winner < 0 {
-		return
-	}
-	for i, voter := range nodes {
-		if i != winner {
-			s.Links.Hold(nodes[winner], voter)
-		}
-	}
-}
-
-// hasVotesUnderWay reports whether a node is still a candidate although all the other nodes are followers in its term.
-// They have then most likely voted for it.
-func hasVotesUnderWay(s *moves.Player, candidate string, nodes []string) bool {
-	own := s.Nodes.Status(candidate)
-	if own.Role != "candidate" {
-		return false
-	}
-	for _, node := range nodes {
-		status := s.Nodes.Status(node)
-		followsInTerm := status.Role == "follower" && status.Term == own.Term
-		if node != candidate && !followsInTerm {
-			return false
-		}
-	}
-	return true
 }
 
 // progressIsReset tests that a new term counts no earlier acknowledgement. B acknowledges a long tail that is then

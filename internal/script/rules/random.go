@@ -10,17 +10,6 @@ var Random = []Rule{
 	randomRule("random-moves-with-power-loss", moves.Kill, moves.PowerLoss),
 }
 
-// Walk is a script that only the simulation of reference nodes can play. That simulation sees the logs and the members
-// of its nodes, so it can change them at random and still knows which quorums must serve. The simulation makes
-// those moves itself after the script, which therefore only checks where it runs.
-var Walk = Rule{
-	Name:      "random-walk",
-	Statement: "Any nodes that can elect a leader serve",
-	Nodes:     5,
-	sizes:     []int{5},
-	Script:    func(s *moves.Player) { s.NeedReferenceNodes() },
-}
-
 // A random script has randomRounds rounds, because starting a cluster costs more than a round. Each round has
 // randomTurns turns, each of which chooses its quorum anew.
 const randomRounds, randomTurns = 4, 8

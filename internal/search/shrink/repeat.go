@@ -52,7 +52,7 @@ func (s *search) failsWithin(ctx context.Context, c minimize.Case, wanted int) (
 	}
 	for runs := 0; runs < wanted; {
 		parallel := max(1, s.options.Parallel)
-		if s.virtual || s.seeded && runs == 0 { // the seed that has failed so far comes first
+		if s.seeded && runs == 0 { // the seed that has failed so far comes first
 			parallel = 1
 		}
 		report, passed, err := s.runUntilFailure(ctx, t, min(parallel, wanted-runs))
@@ -122,21 +122,9 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 	return failed, passed, err
 }
 
-// runOnce runs a test, in virtual time if the first run was simulated.
-// A simulation has a run directory only if it fails.
-func (s *search) runOnce(ctx context.Context, t test) (*harness.Judgement, *reports.Run, error) {
-	if !s.virtual {
-		result, err := t.options.Run(ctx, t.plan)
-		return result.Judgement, result.Report, err
-	}
-	simulation, err := t.options.NewSimulation(t.plan)
-	if err != nil {
-		return nil, nil, err
-	}
-	if judgement, _ := simulation.Judge(ctx); !s.isSame(judgement) {
-		return judgement, nil, nil
-	}
-	return simulation.Run(ctx)
+func runOnce(ctx context.Context, t test) (*harness.Judgement, *reports.Run, error) {
+	result, err := t.options.Run(ctx, t.plan)
+	return result.Judgement, result.Report, err
 }
 
 // isSame reports whether a run has failed like the first one. Otherwise a stale read could become a lost write, which

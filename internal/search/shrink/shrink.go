@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -65,8 +66,7 @@ var ErrNotAgain = errors.New("the test did not fail again")
 // search repeats variants of one plan.
 type search struct {
 	plan     harness.Plan
-	virtual  bool   // the run simulated reference nodes, so its seed determines it
-	seeded   bool   // it was in virtual time, so a repetition needs another seed
+	seeded   bool   // the run was in virtual time, so a repetition needs another seed
 	targets  uint64 // seed of the faults' random targets
 	options  Options
 	schedule string // the file with the faults of the first run
@@ -194,9 +194,12 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	if plan.SystemFile != "" && !filepath.IsAbs(plan.SystemFile) {
 		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
 	}
-	s := &search{plan: plan, virtual: facts.Virtual && facts.Program == nil, options: options, progress: progress}
+	if facts.Virtual { // The former simulator of the reference node has saved the cluster of real runs.
+		plan.Cluster = virtual.Cluster
+	}
+	s := &search{plan: plan, options: options, progress: progress}
 	s.seeded = facts.InVirtualTime()
-	s.run = s.runOnce
+	s.run = runOnce
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
 		return nil, minimize.Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
@@ -216,9 +219,7 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
 	s.script = faults.Script
-	if !s.virtual {
-		restoreRoles(faults.Steps, dir)
-	}
+	restoreRoles(faults.Steps, dir)
 	if !s.seeded && facts.Alarm != nil && s.script == nil {
 		s.stopped = facts.Alarm.At
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -25,7 +26,11 @@ import (
 // simulated returns the directory of a simulated run, with a schedule that has a seed of its own.
 func simulated(t *testing.T, workload string) (harness.Plan, harness.Directory) {
 	t.Helper()
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
 	plan := harness.DefaultPlan()
+	plan.Cluster = virtual.Cluster
+	plan.LinkDelay = 20 * time.Millisecond // Followers lag, so that local reads are stale.
 	plan.Workload, plan.Seed, plan.TimeLimit, plan.Rate, plan.Runs = workload, 1, 10*time.Second, 100, t.TempDir()
 	plan.Schedule = filepath.Join(t.TempDir(), "schedule.yaml")
 	faults := schedule.Schedule{
@@ -34,11 +39,7 @@ func simulated(t *testing.T, workload string) (harness.Plan, harness.Directory) 
 	if err := faults.Save(plan.Schedule); err != nil {
 		t.Fatal(err)
 	}
-	simulation, err := harness.NewSimulation(plan)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, report, err := simulation.Run(t.Context())
+	_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +47,6 @@ func simulated(t *testing.T, workload string) (harness.Plan, harness.Directory) 
 }
 
 func TestASimulatedRunBecomesSmallerAndFailsAgain(t *testing.T) {
-	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads") // it demands more of stale reads than the node promises
 	result, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: plan.Runs}, io.Discard)
 	if err != nil {
@@ -68,7 +68,6 @@ func TestOnlyAnInvalidRunIsShrunk(t *testing.T) {
 }
 
 func TestFaultsKeepTheirSeed(t *testing.T) {
-	testenv.Slow(t)
 	_, dir := simulated(t, "local-reads")
 	s, first, err := open(dir, Options{}, io.Discard)
 	if err != nil {
@@ -85,7 +84,6 @@ type atFirst func()
 func (f atFirst) Write(p []byte) (int, error) { f(); return len(p), nil }
 
 func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
-	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads")
 	ctx, cancel := context.WithCancel(t.Context())
 	result, err := Run(ctx, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
@@ -95,7 +93,6 @@ func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
 }
 
 func TestARunOfAnotherProgramIsNoTestThatPasses(t *testing.T) {
-	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads")
 	plan.System = "TestStore" // as package simulation saves it
 	if err := plan.Save(dir.Plan()); err != nil {
@@ -197,7 +194,6 @@ func TestTheSmallestTestIsTriedWithoutEachOfItsConditions(t *testing.T) {
 }
 
 func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
-	testenv.Slow(t)
 	_, dir := simulated(t, "local-reads")
 	first, err := rundir.LoadJudgement(dir)
 	if err != nil {

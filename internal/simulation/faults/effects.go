@@ -58,8 +58,6 @@ func (n *Nemesis) awaitEffect(s *step) {
 	switch await := s.implementation().await; {
 	case s.running != nil:
 		n.awaitProcedure(s)
-	case s.claimsMembers():
-		n.awaitMembers(s)
 	case damageOf(s.Planned) != "":
 		n.injectDamage(s)
 	case await != nil:
@@ -192,8 +190,6 @@ func (n *Nemesis) heal(s *step) {
 	switch heal := s.implementation().heal; {
 	case s.running != nil:
 		n.healProcedure(s)
-	case s.claimsMembers():
-		s.Next = n.now + poll
 	case damageOf(s.Planned) != "" && !faultspec.MustRejoin(s.Planned.Params):
 		s.Next = n.now + refusalTime
 	case heal != nil:
@@ -225,8 +221,6 @@ func (n *Nemesis) continueHealing(s *step) {
 	switch {
 	case s.running != nil:
 		n.healProcedure(s)
-	case s.claimsMembers():
-		n.restore(s)
 	case damageOf(s.Planned) != "":
 		n.restoreFiles(s)
 	case n.now-s.Since < s.Planned.Params.Duration("after")+clientLead: // a hold has released only its clients

@@ -83,13 +83,7 @@ type Cluster struct {
 	HideNames func(nodes []string)
 	// Transfer asks the cluster to transfer leadership. The fault takes effect when Leader returns the node.
 	Transfer func(to string)
-	// Want sets what a node must be to the cluster, which then changes its members.
-	Want func(node string, want Member)
-	// Member returns the evidence that a node is what it must be; nothing as long as it is not.
-	Member func(node string) string
-	// Lacks names the abilities that the cluster does not have, although it has the functions for them.
-	Lacks []string
-	// Procedures take precedence over Transfer, Want and Member.
+	// Procedures take precedence over Transfer. They also change the members.
 	Procedures Procedures
 	// AwaitRecovery returns when every node serves and has caught up, or when ctx ends. Procedures.Go calls it. Nil:
 	// [schedule.Step].AfterRecovery is ignored.
@@ -110,10 +104,8 @@ type Nemesis struct {
 	steps     []*step
 	now       time.Duration
 	state     state
-	claims    int      // number of the latest claim
 	restarts  []string // nodes whose processes the next call of apply replaces
-	ending    bool     // HealAll was called, at endedAt
-	endedAt   time.Duration
+	ending    bool     // HealAll was called
 
 	runsSince map[string]time.Duration // when the process of a node was last started or continued
 }
@@ -126,7 +118,7 @@ func New(s schedule.Schedule, cluster Cluster, record func(histories.Event)) *Ne
 		Nodes: cluster.Nodes, Groups: cluster.Groups, Unhealed: n.unhealed, Apply: n.apply,
 		AwaitRecovery: cluster.AwaitRecovery, Go: cluster.Procedures.Go,
 		Leader:   func() (string, bool) { return cluster.Leader(), cluster.InTurn != nil && cluster.InTurn() },
-		Check:    func(s *scheduler.Step) (bool, error) { return n.admit(n.steps[s.ID-1]) },
+		Check:    func(s *scheduler.Step) (bool, error) { return false, n.check(s.Planned) },
 		Inject:   func(s *scheduler.Step) { n.begin(n.steps[s.ID-1]) },
 		Continue: func(s *scheduler.Step) { n.advance(n.steps[s.ID-1]) },
 		Heal:     func(s *scheduler.Step) { n.heal(n.steps[s.ID-1]) },
@@ -141,15 +133,10 @@ func New(s schedule.Schedule, cluster Cluster, record func(histories.Event)) *Ne
 
 type step struct {
 	scheduler.Step
-	wasActive bool
-	listen    func(histories.Event) // of the script that has added it, or nil
+	listen func(histories.Event) // of the script that has added it, or nil
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
 	running   *running // nil unless the step has a procedure, and has begun
-
-	claimed   int           // number of the claim of a step that changes the members
-	turn      int           // of the fault churn: half the number of the node, which is removed if it is even
-	settledAt time.Duration // of the fault churn: when the present node was not yet what it must be
 }
 
 func (n *Nemesis) add(given schedule.Step) *step {
@@ -179,7 +166,6 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 func (n *Nemesis) HealAll(now time.Duration) {
 	n.now = now
 	n.ending = true
-	n.endedAt = now
 	n.scheduler.Stop(now)
 }
 
@@ -199,21 +185,9 @@ func (n *Nemesis) advance(s *step) {
 		n.awaitEffect(s)
 	case s.Phase == scheduler.Healing:
 		n.continueHealing(s)
-	case s.implementation().takesTurns && s.running == nil:
-		n.churn(s)
 	default:
 		s.Next = n.now + min(s.Since+s.Duration-n.now, s.changeAfter(n.now-s.Since))
 	}
-}
-
-// admit returns why a step cannot begin, and whether that may change soon.
-func (n *Nemesis) admit(s *step) (isTransient bool, err error) {
-	if s.claimsMembers() && n.cluster.Want != nil {
-		if err := n.checkVoters(s); err != nil {
-			return true, err
-		}
-	}
-	return false, n.check(s.Planned)
 }
 
 // begin injects the fault of a step.
@@ -222,11 +196,6 @@ func (n *Nemesis) begin(s *step) {
 	if procedure, has := n.cluster.Procedures.ByFault[s.Planned.Fault]; has {
 		s.running = &running{Procedure: procedure}
 		n.start(s, max(n.cluster.Procedures.Limit, procedure.Limit), procedure.Inject)
-		return
-	}
-	if s.claimsMembers() {
-		n.claim(s)
-		s.Next = n.now + poll
 		return
 	}
 	if err := n.inject(s); err != nil {
@@ -254,9 +223,6 @@ func (n *Nemesis) isDown(node string) bool {
 	if n.cluster.Procedures.IsDown != nil && n.cluster.Procedures.IsDown(node) {
 		return true
 	}
-	if n.members()[node].State == faultspec.Removed || n.isJoining(node) {
-		return true
-	}
 	return slices.ContainsFunc(n.steps, func(s *step) bool {
 		return slices.Contains(n.effectOf(s).down, node)
 	})
@@ -269,8 +235,6 @@ func (n *Nemesis) activate(s *step, proof []string) {
 	event.Fault.LosesData = s.losesData
 	n.record(event)
 	n.scheduler.Activate(n.now, &s.Step)
-	s.settledAt = n.now
-	s.wasActive = true
 	s.Next = n.now + min(s.Duration, s.changeAfter(0))
 }
 
@@ -285,13 +249,7 @@ func (n *Nemesis) recordMiss(s *step, err error) {
 func (n *Nemesis) miss(s *step, err error) {
 	n.recordMiss(s, err)
 	n.restartAffected(s)
-	if !s.claimsMembers() {
-		n.end(s)
-		return
-	}
-	s.Phase = scheduler.Healing
-	s.Since = n.now
-	s.Next = n.now + poll
+	n.end(s)
 }
 
 func (n *Nemesis) end(s *step) { n.scheduler.End(n.now, &s.Step) }

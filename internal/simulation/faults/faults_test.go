@@ -26,13 +26,11 @@ type fake struct {
 	rates        map[string]float64
 	rules        map[string]int
 	leader       string
-	members      map[string]Member
-	stubborn     bool // no member changes
 	events       []histories.Event
 }
 
 func newFake(t rapid.TB) *fake {
-	return &fake{t: t, down: map[string]bool{}, paused: map[string]bool{}, rates: map[string]float64{}, rules: map[string]int{}, members: map[string]Member{}, leader: "n1"}
+	return &fake{t: t, down: map[string]bool{}, paused: map[string]bool{}, rates: map[string]float64{}, rules: map[string]int{}, leader: "n1"}
 }
 
 func (f *fake) say(format string, args ...any) {
@@ -79,16 +77,6 @@ func (f *fake) cluster() Cluster {
 			f.say("disk %s %d", node, len(rules))
 		},
 		Transfer: func(to string) { f.leader = to; f.say("transfer %s", to) },
-		Want: func(node string, want Member) {
-			f.members[node] = want
-			f.say("member %s %v", node, want)
-		},
-		Member: func(node string) string {
-			if f.stubborn {
-				return ""
-			}
-			return node + " is that"
-		},
 	}
 }
 
@@ -109,7 +97,7 @@ func (f *fake) run(s schedule.Schedule, end time.Duration, events map[time.Durat
 	f.until(n, end)
 	f.now = end
 	n.HealAll(end)
-	f.until(n, end+2*restoreLimit)
+	f.until(n, end+2*time.Minute)
 }
 
 func (f *fake) until(n *Nemesis, end time.Duration) {
@@ -187,26 +175,6 @@ func TestAScheduleBecomesActions(t *testing.T) {
 			},
 			want: []string{"3s pause n2", "5s resume n2"},
 		},
-		"a removed node that is added and removed again": {
-			steps: []schedule.Step{
-				{At: second, Duration: 4 * second, Fault: "remove", Target: "n2"},
-				{At: 2 * second, Duration: second, Fault: "add", Target: "removed"},
-			},
-			want: []string{"1s member n2 {removed false 0}", "2s member n2 {a voter true 0}", "3.02s member n2 {removed false 0}",
-				"5.02s member n2 {a voter false 0}"},
-		},
-		"a learner that is promoted, and stays a voter": {
-			steps: []schedule.Step{
-				{At: second, Duration: 2 * second, Fault: "demote", Target: "n2"},
-				{At: 2 * second, Duration: 4 * second, Fault: "promote", Target: "learner"},
-			},
-			want: []string{"1s member n2 {a learner false 0}", "2s member n2 {a voter false 0}"},
-		},
-		"two members that leave in turn": {
-			steps: []schedule.Step{{At: second, Duration: 500 * time.Millisecond, Fault: "churn", Target: "n2,n4"}},
-			want: []string{"1s member n2 {removed false 0}", "1.22s member n2 {a voter false 0}", "1.24s member n4 {removed false 0}",
-				"1.44s member n4 {a voter false 0}", "1.46s member n2 {removed false 0}", "1.52s member n2 {a voter false 0}"},
-		},
 		"a log line": {
 			steps:  []schedule.Step{{At: 0, Duration: second, Fault: "kill", Target: "origin", When: &schedule.Trigger{Log: "election won.*term=[0-9]"}}},
 			events: map[time.Duration]schedule.Event{second: {Node: "n2", Log: "election lost"}, 2 * second: {Node: "n3", Log: "[INFO] election won: term=4"}},
@@ -243,18 +211,6 @@ func TestAFaultWithoutEffectIsMissed(t *testing.T) {
 	n.HealAll(20 * time.Second)
 	want := []string{"1 inject", "1 landed", "2 missed", "3 inject", "4 missed", "1 heal", "1 healed", "3 missed", "5 missed"}
 	if diff := cmp.Diff(want, f.phases()); diff != "" {
-		t.Errorf("(-want +got)\n%s", diff)
-	}
-}
-
-func TestMembersThatDoNotChangeAreNoticed(t *testing.T) {
-	f := newFake(t)
-	f.stubborn = true
-	f.run(schedule.Schedule{Steps: []schedule.Step{
-		{At: time.Second, Duration: time.Second, Fault: "remove", Target: "n2"},
-		{At: 2 * time.Second, Duration: time.Second, Fault: "remove", Target: "n3,n4"}, // two voters would be left
-	}}, 30*time.Second, nil)
-	if diff := cmp.Diff([]string{"1 inject", "2 missed", "1 missed", "1 stuck"}, f.phases()); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
 }
@@ -300,7 +256,7 @@ func TestEveryRandomFaultIsHealed(t *testing.T) {
 		f.run(s, end, nil)
 		for _, node := range cluster.Nodes {
 			rate, changed := f.rates[node]
-			if f.down[node] || f.paused[node] || f.rules[node] > 0 || changed && rate != 1 || f.members[node] != (Member{}) {
+			if f.down[node] || f.paused[node] || f.rules[node] > 0 || changed && rate != 1 {
 				t.Fatalf("%s is not healed: %q", node, f.log)
 			}
 		}

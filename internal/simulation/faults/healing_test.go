@@ -182,7 +182,7 @@ func newModel(f *fake, seed uint64) (*model, *membership.Members, Cluster) {
 	cluster.Kill = func(node, lost string) { kill(node, lost); setPaused(node) }
 	cluster.Pause = func(node string) { pause(node); setPaused(node) }
 	cluster.Resume = func(node string) { resume(node); setPaused(node) }
-	cluster.Want, cluster.Member, cluster.Transfer = nil, nil, nil
+	cluster.Transfer = nil
 	cluster.Procedures = Procedures{
 		ByFault: members.Procedures(limit, func(string) bool { return true }), Go: func(f func()) { go f() }, Limit: limit,
 		KeepDown: func(node string, step int) { m.with(node, func(n *modelNode) { n.keptBy = step }) },

@@ -26,11 +26,6 @@ type implementation struct {
 	await func(*Nemesis, *step)
 	// heal replaces [Nemesis.healAtOnce].
 	heal func(*Nemesis, *step)
-
-	// claim returns what a change of the members wants some nodes to be.
-	claim func(*step) (nodes []string, want Member)
-	// takesTurns is true if the change applies to one node after the other. See [Nemesis.churn].
-	takesTurns bool
 }
 
 // implementation is the only function that tells faults apart by their names. A fault that only damages files, or that
@@ -74,18 +69,6 @@ func (s *step) implementation() implementation {
 		return implementation{active: changeClocks}
 	case "transfer":
 		return implementation{inject: requestTransfer, await: (*Nemesis).awaitTransfer}
-	case "remove":
-		return implementation{claim: claimRemoval}
-	case "add":
-		return implementation{claim: claimAddition}
-	case "demote":
-		return implementation{claim: claimLearner}
-	case "promote":
-		return implementation{claim: claimVoter}
-	case "replace":
-		return implementation{claim: claimReplacement}
-	case "churn":
-		return implementation{claim: claimInTurn, takesTurns: true, changeAfter: nextPoll}
 	}
 	return implementation{}
 }
@@ -105,8 +88,6 @@ func nextAlternation(elapsed, first, second time.Duration) time.Duration {
 	}
 	return first + second - at
 }
-
-func nextPoll(schedule.Planned, time.Duration) time.Duration { return poll }
 
 func cutLinks(p schedule.Planned, elapsed time.Duration) effect {
 	if period := p.Params.Duration("period"); period > 0 && elapsed%period >= period/2 {

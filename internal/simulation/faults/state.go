@@ -104,8 +104,7 @@ func (c Cluster) survey() schedule.Survey {
 	add(c.Affected != nil, faultspec.KillPoints)
 	add(c.Damage != nil, faultspec.DataFiles, faultspec.BitFlips)
 	add(c.Transfer != nil, schedule.Transfers)
-	add(c.Want != nil, schedule.Membership, schedule.JointMembership, schedule.Demotion)
-	abilities := faultspec.Simulated(schedule.Without(names, c.Lacks)...)
+	abilities := faultspec.Simulated(names...)
 	if c.Transfer == nil { // a survey would otherwise take it for a part of the membership changes
 		abilities = append(abilities, faultspec.Ability{Name: schedule.Transfers})
 	}
@@ -126,7 +125,6 @@ type state struct {
 	delays       map[string]time.Duration
 	walls        map[string]faultspec.ClockShift
 	rules        map[string][]faultspec.Rule
-	members      map[string]Member
 }
 
 func newState() state {
@@ -184,15 +182,11 @@ func (n *Nemesis) apply() {
 	}
 	schedule.SortPairs(want.cut)
 	want.cut = slices.Compact(want.cut)
-	want.members = n.members()
 	n.applyLinks(want)
 	for _, node := range n.cluster.Nodes {
 		n.applyMachine(node, want)
 		n.tellProcedures(node, want)
 		n.applyProcess(node, want, endings[node])
-		if as := want.members[node]; as != n.state.members[node] {
-			n.cluster.Want(node, as)
-		}
 	}
 	n.state = want
 	n.restarts = nil

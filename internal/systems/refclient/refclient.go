@@ -1,5 +1,5 @@
 // Package refclient is the client of the reference node. It turns the operations of all workloads into commands of the
-// node's state machine. A [Transport] delivers them: over HTTP in real runs, and as events in a simulation.
+// node's state machine. A [Transport] delivers them.
 package refclient
 
 import (
