@@ -62,8 +62,8 @@ A run with a file called "keep" in its directory remains complete.`,
 		},
 	}
 	addPlanFlags(cmd)
-	showOnly(cmd, plankey.Runs, plankey.Cluster, plankey.Hosts, plankey.SSHKey, plankey.SSHKnownHosts,
-		plankey.SSHConfig, plankey.KubeContext, plankey.KubeNamespace)
+	refuseFlags(cmd, plankey.Except(plankey.Runs, plankey.Cluster, plankey.Hosts, plankey.SSHKey, plankey.SSHKnownHosts,
+		plankey.SSHConfig, plankey.KubeContext, plankey.KubeNamespace)...)
 	cmd.Flags().BoolVar(&force, "force", false, "also remove active runs, and data that --keep-data kept on --hosts")
 	cmd.Flags().StringVar(&maxSize, "max-size", "", "maximum size of all results, such as 2GiB")
 	return cmd

@@ -65,7 +65,8 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	hideFlags(cmd, plankey.Name, plankey.SystemVersion, plankey.SystemFile, plankey.NodeBinary)
+	hideFlags(cmd, plankey.SystemFile)
+	refuseFlags(cmd, plankey.Name, plankey.SystemVersion, plankey.NodeBinary) // Each argument has its own.
 	system := cmd.Flags().Lookup("system")
 	system.Usage, system.DefValue = "first SYSTEM, before those of the arguments", ""
 	cmd.Flags().Lookup(plankey.Workload.Name).Usage = "workloads, separated by commas; the first one is measured"

@@ -36,8 +36,8 @@ var testVariables = []string{
 	"CAPSIZE_REQUIRE_DOCKER", "CAPSIZE_SOAK", "CAPSIZE_PICTURES", "CAPSIZE_TEST_LEVEL", "CAPSIZE_TEST_KUBERNETES",
 }
 
-// addPlanFlags adds a flag for every key of the plan, with its default. Most commands accept all of them, so that
-// the flags of a run can be repeated; [showOnly] and [hideFlags] limit their help to those that they use.
+// addPlanFlags adds a flag for every key of the plan, with its default. A command passes those that it does not use to
+// [refuseFlags].
 func addPlanFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false

@@ -1,12 +1,11 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/conform"
@@ -62,41 +61,12 @@ be tested, 64 wrong usage.`,
 	addJSONFlag(cmd, "print as JSON")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	for _, key := range plankey.All {
-		if !conformUses(key) {
-			flag := cmd.Flag(key.Name)
-			flag.Hidden = true
-			flag.Value = refusedValue{flag.Value, key}
-		}
-	}
+	// The tests of conform choose their own load and faults.
+	used := append(plankey.In(plankey.SystemGroup, plankey.ClusterGroup), plankey.Runs, plankey.Seed, plankey.Workload,
+		plankey.Consistency, plankey.Keys, plankey.OpsPerKey, plankey.KeyDistribution, plankey.RecoveryLimit, plankey.Nemesis)
+	refuseFlags(cmd, append(plankey.Except(used...), plankey.LinkDelay)...)
+	hideFlags(cmd, plankey.Nemesis)
 	return cmd
-}
-
-// conformUses reports whether a key has an effect on the tests of conform, which choose their own load and faults.
-func conformUses(key *plankey.Key) bool {
-	switch key {
-	case plankey.Runs, plankey.Seed, plankey.Workload, plankey.Consistency, plankey.Keys, plankey.OpsPerKey,
-		plankey.KeyDistribution, plankey.RecoveryLimit:
-		return true
-	case plankey.LinkDelay:
-		return false
-	}
-	return key.Group == plankey.SystemGroup || key.Group == plankey.ClusterGroup
-}
-
-// refusedValue is the value of a flag that conform does not use. A configuration file or a variable may still set its
-// key, because other commands read them too.
-type refusedValue struct {
-	pflag.Value
-	key *plankey.Key
-}
-
-// Set accepts only --nemesis none, because conform indeed injects no random faults.
-func (v refusedValue) Set(text string) error {
-	if v.key == plankey.Nemesis && text == "none" {
-		return v.Value.Set(text)
-	}
-	return errors.New("the flag has no effect on this command, so omit it")
 }
 
 // resolveConform is like [resolve], but leaves out the faults and the virtual time that other commands may be
@@ -105,6 +75,10 @@ func resolveConform(cmd *cobra.Command) (harness.Plan, error) {
 	plan, from, err := configure(cmd)
 	if err != nil {
 		return harness.Plan{}, err
+	}
+	if from.origin(plankey.Nemesis) == byFlag && !slices.Equal(plan.Nemesis, []string{"none"}) {
+		return harness.Plan{}, harness.InvalidValue("--nemesis", strings.Join(plan.Nemesis, ","),
+			"none, because conform chooses its own faults")
 	}
 	plan.Nemesis = []string{"none"}
 	plan.Schedule = ""

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
 
 // conformPlan returns the plan for some flags of conform, and what the command has said about it.
@@ -24,19 +23,7 @@ func conformPlan(t *testing.T, flags string) (plan harness.Plan, said string, er
 	return plan, out.String(), err
 }
 
-func TestConformRefusesEveryFlagThatItsHelpLacks(t *testing.T) {
-	help := printed(t, "conform --help-all")
-	for _, key := range plankey.All {
-		root := newRoot(new(harness.Status))
-		root.SetOut(new(strings.Builder))
-		root.SetArgs([]string{"conform", "--" + key.Name + "=0", "--help"})
-		err := root.Execute()
-		isRefused := errors.As(err, new(*harness.UsageError)) && strings.Contains(err.Error(), `"--`+key.Name+`"`)
-		isShown := strings.Contains(help, "      --"+key.Name+" ")
-		if isShown && err != nil || !isShown && !isRefused {
-			t.Errorf("--%s is in the help: %t, and gives the error %v", key.Name, isShown, err)
-		}
-	}
+func TestConformRefusesTheFaultsAndTheLoadOfARun(t *testing.T) {
 	for _, flag := range []string{"--rate=5", "--deletes", "--nemesis=kill", "--link-delay=1ms", "--cluster=virtual"} {
 		root := newRoot(new(harness.Status))
 		root.SetArgs([]string{"conform", flag})

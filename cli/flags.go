@@ -63,11 +63,27 @@ func showOnly(cmd *cobra.Command, shown ...*plankey.Key) {
 	}
 }
 
-// hideFlags hides flags that have no effect on a command, which still accepts them.
+// hideFlags omits flags from the help of a command, which still accepts them.
 func hideFlags(cmd *cobra.Command, keys ...*plankey.Key) {
 	for _, key := range keys {
 		cmd.Flags().Lookup(key.Name).Hidden = true
 	}
+}
+
+// refuseFlags hides the flags of the keys that have no effect on a command, and makes each of them a usage error. A
+// configuration file or a variable may still set such a key, because other commands read them too.
+func refuseFlags(cmd *cobra.Command, keys ...*plankey.Key) {
+	for _, key := range keys {
+		flag := cmd.Flag(key.Name)
+		flag.Hidden = true
+		flag.Value = refusedValue{flag.Value}
+	}
+}
+
+type refusedValue struct{ pflag.Value }
+
+func (refusedValue) Set(string) error {
+	return errors.New("the flag has no effect on this command, so omit it")
 }
 
 // hideSearchedDefaults removes the defaults that a search does not use from the help of a command.

@@ -20,7 +20,7 @@ const maxHelpFlags = 20
 // commonFlags are those that most people need.
 var commonFlags = []string{
 	"system", "settings", "cluster", "nodes", "hosts", "workload", "rate", "nemesis", "schedule",
-	"time-limit", "seed", "config", "budget", "seeds", "collect", "shrink", "parallel", "repeat", "only", "list",
+	"time-limit", "seed", "config", "budget", "seeds", "collect", "parallel", "repeat", "only", "list",
 	"resume", "json", "quiet", "help", helpAll,
 }
 

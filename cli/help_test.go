@@ -99,14 +99,6 @@ func TestTheHelpOfASearchShowsOnlyTheDefaultsThatItUses(t *testing.T) {
 	}
 }
 
-func TestACommandAcceptsFlagsOfARunThatItDoesNotShow(t *testing.T) {
-	for line, shown := range map[string]bool{"run": true, "doctor": false, "clean": false} {
-		if help := printed(t, line+" --rate 5 --help"); strings.Contains(help, "--rate float") != shown {
-			t.Errorf("want --rate shown: %t\n%s", shown, help)
-		}
-	}
-}
-
 func TestTheListsAreShortAndComplete(t *testing.T) {
 	for line, names := range map[string][]string{"systems": harness.Systems(), "workloads": harness.Workloads()} {
 		list := printed(t, line)

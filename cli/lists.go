@@ -101,6 +101,7 @@ one with (system file) needs its requests in such a file.`,
 	}
 	addPlanFlags(cmd)
 	showOnly(cmd, plankey.System)
+	refuseFlags(cmd, plankey.Except(plankey.In(plankey.SystemGroup)...)...)
 	cmd.Flags().Lookup("config").Hidden = true
 	cmd.Flags().Lookup("system").DefValue = ""
 	return cmd

@@ -72,24 +72,15 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
-	hideFlags(cmd, chosenByScripts...)
-	hideFlags(cmd, plankey.NemesisInterval, plankey.NemesisOverlap, plankey.Swarm, plankey.OptionalFaults, plankey.MinOK)
-	hideFlags(cmd, plankey.Stagger)
+	// The script of each rule chooses these values.
+	refuseFlags(cmd, plankey.Nodes, plankey.Workload, plankey.Nemesis, plankey.Schedule, plankey.TimeLimit,
+		plankey.UpgradeTo, plankey.NemesisInterval, plankey.NemesisOverlap, plankey.Swarm, plankey.OptionalFaults,
+		plankey.MinOK, plankey.Stagger)
 	return cmd
-}
-
-// chosenByScripts are the flags that have no effect on the rules. capsize.yaml may have them for other commands.
-var chosenByScripts = []*plankey.Key{
-	plankey.Nodes, plankey.Workload, plankey.Nemesis, plankey.Schedule, plankey.TimeLimit, plankey.UpgradeTo,
 }
 
 // completeRules validates the flags of rules, and adds the plan to the options.
 func completeRules(cmd *cobra.Command, o *search.Options) error {
-	for _, name := range plankey.Names(chosenByScripts...) {
-		if cmd.Flags().Changed(name) {
-			return &harness.UsageError{Reason: "--" + name + " has no effect, because the script of each rule chooses that"}
-		}
-	}
 	if o.RulesBudget < 0 {
 		return harness.InvalidValue("--budget", o.RulesBudget, "a duration such as 2m, or 0 for no limit")
 	}

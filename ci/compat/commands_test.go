@@ -130,7 +130,7 @@ func helpTexts(t *testing.T) map[string]string {
 func flags(t *testing.T) (lines []string) {
 	for command, help := range helpTexts(t) {
 		lines = append(append(lines, command), flagsIn(command, help)...)
-		if strings.Contains(help, "-c, --config") {
+		if command == "checker doctor" || command == "checker nightly" { // Their descriptions promise these flags.
 			lines = append(lines, acceptedFlagsOfRun(t, command)...)
 		}
 	}

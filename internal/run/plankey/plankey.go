@@ -102,6 +102,11 @@ func Lacking(traits Trait) []*Key {
 	return lists.Filter(All, func(key *Key) bool { return !key.Is(traits) })
 }
 
+// Except returns all keys but the given ones.
+func Except(keys ...*Key) []*Key {
+	return lists.Filter(All, func(key *Key) bool { return !slices.Contains(keys, key) })
+}
+
 // Names returns the names of the given keys.
 func Names(keys ...*Key) []string {
 	return lists.Map(keys, func(key *Key) string { return key.Name })
