@@ -73,6 +73,9 @@ func (m *Mutant) Build(ctx context.Context, dir string) (string, error) {
 	if err := WriteSource(ctx, []Mutant{*m}, root); err != nil {
 		return "", err
 	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", err
+	}
 	program := filepath.Join(dir, "raftnode")
 	_, err = build.Command(ctx, root, "raftnode", program)
 	return program, err

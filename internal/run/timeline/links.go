@@ -109,7 +109,8 @@ func (t *Timeline) IsIsolated(node string, from, to time.Duration) bool {
 	return len(links) > 0 && t.LeavesMinority(links, node, from) && t.LeavesMinority(links, node, to)
 }
 
-// LeavesMinority is like [isolates] for the voters at a time. A vote that is unsure counts in favour of the node.
+// LeavesMinority reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a
+// majority of the voters at a time, even through other nodes. A vote that is unsure counts in favour of the node.
 func (t *Timeline) LeavesMinority(cut []string, node string, at time.Duration) bool {
 	reached := reachedFrom(node, cut, t.Nodes)
 	if _, unsure := t.VotersAt(at); len(unsure) == len(t.Nodes) {
@@ -121,12 +122,6 @@ func (t *Timeline) LeavesMinority(cut []string, node string, at time.Duration) b
 // Reaches reports whether the messages of one node may have arrived at another at some time of a period.
 func (t *Timeline) Reaches(sender, receiver string, from, to time.Duration) bool {
 	return !slices.Contains(t.cutDuring(from, to), sender+">"+receiver)
-}
-
-// isolates reports whether cut links, as in [histories.Fault].Cut, keep a node from exchanging messages with a majority
-// of the nodes, even through other nodes.
-func isolates(cut, nodes []string, node string) bool {
-	return slices.Contains(nodes, node) && 2*len(reachedFrom(node, cut, nodes)) <= len(nodes)
 }
 
 // reachedFrom returns a node, and those with which it can exchange messages directly or through others.
