@@ -239,7 +239,7 @@ func TestATraceLosesItsSecretsInEachFormatButKeepsItsWords(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := io.ReadAll(from); string(got) != want {
-			t.Errorf("%q: %s, %v", f, got, err)
+			t.Errorf("%v: %s, %v", f, got, err)
 		}
 	}
 }
