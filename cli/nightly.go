@@ -182,13 +182,7 @@ func reportNight(cmd *cobra.Command, night *results.Night, dir string, status *h
 
 // completeSystem chooses the system of checker run for a night that has neither a matrix, a system nor --search.
 func (f *nightFlags) completeSystem(cmd *cobra.Command, args []string) error {
-	if f.search {
-		return nil
-	}
-	if err := checkEmptyFlags(cmd.Flags(), func(string) bool { return false }); err != nil {
-		return err
-	}
-	if len(args) > 0 || f.system != "" {
+	if f.search || len(args) > 0 || cmd.Flags().Changed("system") || cmd.Flags().Changed("system-file") {
 		return nil
 	}
 	plan, _, err := configure(f.plan)
