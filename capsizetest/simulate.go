@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
@@ -29,17 +30,17 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 	plan.System = "command"
 	plan.SystemFile = path
 	plan.Workload = plan.DefaultWorkload()
-	plan.ResolveSystem("")
-	plan.Cluster = virtual.Cluster
+	harness.ResolveSystem(&plan, "")
+	plan.Cluster = plans.Virtual
 	plan.Runs = filepath.Join(os.TempDir(), "capsize-runs")
 	configure(t, &plan, change)
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		t.Fatal(err)
 	}
 	defer virtual.EndSimulators()
 	limit := cmp.Or(budget, time.Minute)
 	options := search.Options{Plan: plan, Budget: limit, TriesAllRules: budget == 0, Shrink: limit, Out: t.Output()}
-	result, err := search.Run(t.Context(), options)
+	result, err := search.Run(t.Context(), harness.Runner{}, options)
 	var text strings.Builder
 	if err == nil {
 		err = reports.WriteText(&text, result, false)

@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -60,7 +61,7 @@ func addPlanFlags(cmd *cobra.Command) {
 			flags.Bool(name, false, usage)
 		case []string:
 			flags.StringSlice(name, value, usage)
-		case harness.KnownFindings:
+		case plans.KnownFindings:
 			flags.StringSlice(name, value, usage)
 		default:
 			flags.String(name, fmt.Sprint(value), usage)
@@ -97,7 +98,7 @@ func resolve(cmd *cobra.Command) (harness.Plan, error) {
 				"which injects none by default; --nemesis partition adds partitions")
 		}
 	}
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)
@@ -120,7 +121,7 @@ func printWarnings(cmd *cobra.Command, plan *harness.Plan) {
 	for difference := range strings.Lines(cmd.Root().Annotations[unlikeMaelstrom]) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note: unlike in Maelstrom,", strings.TrimSpace(difference))
 	}
-	for _, warning := range plan.Warnings() {
+	for _, warning := range harness.Warnings(plan) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s: %s\n", plan.SystemFile, warning)
 	}
 }
@@ -189,7 +190,7 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 			*path = filepath.Join(dir, *path)
 		}
 	}
-	if err := plan.ReadKnownFiles(from.dir(plankey.Known)); err != nil {
+	if err := harness.ReadKnownFiles(&plan, from.dir(plankey.Known)); err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
 	}
 	// Both keys name the system, so the one with the stronger origin wins. Validate rejects a tie.
@@ -200,17 +201,17 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 		plan.SystemFile = ""
 	}
 	from.applySavedRelease(&plan)
-	plan.Relocate(harness.Directory(filepath.Dir(file)))
+	harness.Relocate(&plan, harness.Directory(filepath.Dir(file)))
 	named := plan.System
 	readyLimit := plan.ReadyLimit
-	plan.ResolveSystem(from.dir(plankey.System))
-	plan.LocateWorkingCopy(from.dir(plankey.SystemVersion))
+	harness.ResolveSystem(&plan, from.dir(plankey.System))
+	harness.LocateWorkingCopy(&plan, from.dir(plankey.SystemVersion))
 	if from.set[plankey.ReadyLimit] { // it overrides the system file, even if it equals the default
 		plan.ReadyLimit = readyLimit
 	}
 	from.systemIsFile = plan.System != named
 	if !from.set[plankey.Cluster] && plan.Cluster == harness.DefaultPlan().Cluster {
-		plan.Cluster = plan.DefaultCluster()
+		plan.Cluster = harness.DefaultCluster(&plan)
 	}
 	if !from.set[plankey.Workload] && plan.Workload == harness.DefaultPlan().Workload {
 		plan.Workload = plan.DefaultWorkload()
@@ -258,7 +259,7 @@ func (s *sources) applySavedRelease(plan *harness.Plan) {
 	if s.origin(plankey.SystemVersion) > byFile || !rundir.IsSavedPlan(s.file) {
 		return
 	}
-	saved, err := harness.LoadPlan(s.file)
+	saved, err := plans.Load(s.file)
 	if err != nil {
 		return // A user has edited the file, and it is read as any other configuration.
 	}
@@ -455,9 +456,9 @@ func asInFlag(_, target reflect.Type, value any) (any, error) {
 		return strconv.ParseUint(text, 10, 64)
 	case reflect.TypeFor[[]string]():
 		return parseList(value)
-	case reflect.TypeFor[harness.KnownFindings]():
+	case reflect.TypeFor[plans.KnownFindings]():
 		var node yaml.Node
-		var known harness.KnownFindings
+		var known plans.KnownFindings
 		err := cmp.Or(node.Encode(value), node.Decode(&known))
 		return known, err
 	}
@@ -503,7 +504,7 @@ func wanted(target any) string {
 		return "a size with a unit, such as 512MiB or 2GiB"
 	case []string:
 		return "a list, separated by commas"
-	case harness.KnownFindings:
+	case plans.KnownFindings:
 		return "a list of the word shipped, files, and entries such as {kind: crash, match: PATTERN}"
 	default:
 		return "a string"
@@ -523,7 +524,7 @@ which overrides the defaults.`,
 			if err != nil {
 				return err
 			}
-			if err := plan.ReferToSecrets(); err != nil {
+			if err := harness.ReferToSecrets(&plan); err != nil {
 				return &harness.UsageError{Reason: err.Error()}
 			}
 			data, err := yaml.Marshal(plan)

@@ -216,7 +216,7 @@ func TestASavedPlanIsAConfigurationThatResolvesToItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	path := filepath.Join(t.TempDir(), "plan.yaml")
-	if err := plan.Save(path); err != nil {
+	if err := harness.SavePlan(&plan, path); err != nil {
 		t.Fatal(err)
 	}
 	again, err := resolved(t, "", nil, "--config="+path)

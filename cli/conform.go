@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 func newConform(status *harness.Status) *cobra.Command {
@@ -82,16 +82,16 @@ func resolveConform(cmd *cobra.Command) (harness.Plan, error) {
 	}
 	plan.Nemesis = []string{"none"}
 	plan.Schedule = ""
-	if plan.Cluster == virtual.Cluster {
+	if plan.Cluster == plans.Virtual {
 		if from.origin(plankey.Cluster) == byFlag {
 			return harness.Plan{}, harness.InvalidValue("--cluster", plan.Cluster,
 				"one of "+strings.Join(harness.Clusters(), ", ")+", because conform tests real processes")
 		}
-		plan.Cluster = plan.DefaultCluster()
+		plan.Cluster = harness.DefaultCluster(&plan)
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: conform tests real processes, so it uses the cluster %s instead of %s\n",
-			plan.Cluster, virtual.Cluster)
+			plan.Cluster, plans.Virtual)
 	}
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)

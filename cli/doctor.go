@@ -45,7 +45,7 @@ supported, or no fault is, 3 the run does not work. The last line says why.`,
 			if err != nil {
 				return err
 			}
-			fit, err := plan.Fit(survey)
+			fit, err := harness.FitOf(&plan, survey)
 			if err != nil {
 				return err
 			}

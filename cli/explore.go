@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"time"
 
@@ -11,11 +12,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/search/changes"
 )
 
 // maxShrink bounds the default of --shrink.
@@ -113,7 +115,7 @@ func (f *searchFlags) addTo(cmd *cobra.Command, budget, shrink time.Duration) {
 
 // explore runs the search of a plan, and shows its result.
 func (f *searchFlags) explore(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
-	if f.options.Base != "" && plan.Cluster != virtual.Cluster {
+	if f.options.Base != "" && plan.Cluster != plans.Virtual {
 		return &harness.UsageError{Reason: "--base has no effect without --cluster virtual: omit it"}
 	}
 	to, err := webhook(cmd)
@@ -169,14 +171,14 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options
 			// The night that has started this search reads the results so far. If it has ended, nobody needs them.
 			o.Interim = func(e *results.Exploration) { _ = printJSON(cmd.OutOrStdout(), "the result so far", e) }
 		}
-		return search.Run(cmd.Context(), o)
+		return search.Run(cmd.Context(), harness.Runner{}, o)
 	}
-	changed, err := search.ReadChanges(cmd.Context(), o)
+	changed, err := readChanges(cmd.Context(), o)
 	if err != nil {
 		return nil, err
 	}
 	return onWorkers(cmd, workers, division{
-		unit: "test", units: uint64(o.Tests), seed: cmp.Or(o.Plan.Seed, harness.NewSeed()), budget: o.Budget + o.Shrink,
+		unit: "test", units: uint64(o.Tests), seed: cmp.Or(o.Plan.Seed, plans.NewSeed()), budget: o.Budget + o.Shrink,
 		collect: o.Collect, runs: o.Plan.Runs, out: o.Out, plans: []harness.Plan{o.Plan},
 	}, func(r *jobs.Results) (*results.Exploration, error) {
 		return r.Exploration(changed, cmd.Context().Err() != nil)
@@ -239,4 +241,16 @@ func validateParallel(tests int) error {
 		return harness.InvalidValue("--parallel", tests, "0 to 1000")
 	}
 	return nil
+}
+
+// readChanges builds a program in virtual time, and returns its changes. It returns nil for real processes.
+func readChanges(ctx context.Context, o search.Options) (*changes.Set, error) {
+	if o.Plan.Cluster != plans.Virtual {
+		return nil, nil
+	}
+	described, err := harness.RunOptions{Out: o.Out, Installed: true}.Describe(ctx, o.Plan)
+	if err != nil {
+		return nil, err
+	}
+	return search.ReadChanges(ctx, described, o)
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/systems/maelstrom"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -27,7 +27,7 @@ func values(key *plankey.Key) []string {
 	case plankey.Workload:
 		return harness.Workloads()
 	case plankey.Cluster:
-		return append(harness.Clusters(), virtual.Cluster)
+		return append(harness.Clusters(), plans.Virtual)
 	case plankey.Load:
 		return harness.Loads()
 	case plankey.Consistency:

@@ -180,12 +180,12 @@ func workingCopyPlan(system, dir string) (harness.Plan, error) {
 	plan := harness.DefaultPlan()
 	plan.System = system
 	plan.SystemVersion = dir
-	plan.LocateWorkingCopy("")
+	harness.LocateWorkingCopy(&plan, "")
 	if !workcopy.Is(plan.SystemVersion) {
 		return plan, harness.InvalidValue("--system-version", dir,
 			"a directory, and as --system the built-in system whose Go source it has")
 	}
-	return plan, plan.Validate()
+	return plan, harness.Validate(&plan)
 }
 
 // createJobs creates a workflow that tests the source of a built-in system in the repository.
@@ -196,7 +196,7 @@ func createJobs(out io.Writer, system, dir string, ci workflow) error {
 	}
 	ci.System = system
 	ci.WorkingCopy = inRepository(plan.SystemVersion)
-	ci.Simulates = plan.HasGoSource()
+	ci.Simulates = harness.HasGoSource(&plan)
 	list, err := ci.files()
 	if err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 )
 
 func TestKnownFindingsAreReadFromFlagsFilesAndSavedPlans(t *testing.T) {
@@ -22,7 +22,7 @@ func TestKnownFindingsAreReadFromFlagsFilesAndSavedPlans(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	want := harness.KnownFindings{"shipped", `{"kind":"crash","match":"panic: <a>, \\d+","note":"812"}`}
+	want := plans.KnownFindings{"shipped", `{"kind":"crash","match":"panic: <a>, \\d+","note":"812"}`}
 	for _, c := range []struct {
 		file string
 		args []string

@@ -85,7 +85,7 @@ one with (system file) needs its requests in such a file.`,
 				names = slices.DeleteFunc(names, func(name string) bool {
 					plan.Workload = name
 					plan.Consistency = ""
-					invalid := plan.Validate()
+					invalid := harness.Validate(&plan)
 					if wrong, ok := errors.AsType[*harness.UsageError](invalid); !ok || wrong.Key != "workload" {
 						err = invalid
 					}

@@ -23,9 +23,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
@@ -262,7 +262,7 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 			if plan.Cluster == "docker" && !flags.search { // the output of a single run is not shown
 				deploy.AnnounceRemains(ctx)
 			}
-			if plan.Cluster == virtual.Cluster { // it needs the simulator, and not the program of real nodes
+			if plan.Cluster == plans.Virtual { // it needs the simulator, and not the program of real nodes
 				_, err := harness.Describe(ctx, *plan)
 				return err
 			}

@@ -73,7 +73,7 @@ func chooseMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly
 	if err := checkEmptyFlags(cmd.Flags(), from.isConfigured); err != nil {
 		return nil, err
 	}
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		return nil, from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)

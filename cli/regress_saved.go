@@ -110,7 +110,7 @@ func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool, command ...
 	}
 	defer func() { _ = os.RemoveAll(work) }() // the run directory has a copy of the plan
 	config := harness.Directory(work).Plan()
-	if err := plan.Save(config); err != nil {
+	if err := harness.SavePlan(&plan, config); err != nil {
 		return 0, err
 	}
 	args := slices.Concat(command, []string{"--config", config})

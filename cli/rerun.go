@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -18,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -96,7 +96,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	}
 	options.Parallel, _ = r.cmd.Flags().GetInt("parallel") // Without the flag it is 0.
 	setProgress(r.cmd, &options)
-	search, err := search.Run(ctx, options)
+	search, err := search.Run(ctx, harness.Runner{}, options)
 	if err != nil {
 		return nil, nil, fmt.Errorf("run variants of the test: %w", err)
 	}
@@ -122,7 +122,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 
 // compare says how the history of a repetition relates to that of the failure.
 func (r rerun) compare(report *reports.Run) string {
-	if r.plan.Cluster != virtual.Cluster {
+	if r.plan.Cluster != plans.Virtual {
 		return "This run did not fail, but the timing of real processes differs in every run"
 	}
 	if r.isFromReport {

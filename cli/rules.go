@@ -56,7 +56,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 			if len(names) == 0 { // all rules take minutes
 				mentionServe(cmd, options.Plan.Runs, cmp.Or(options.RulesBudget, time.Hour))
 			}
-			result, err := search.Rules(cmd.Context(), options, names)
+			result, err := search.Rules(cmd.Context(), harness.Runner{}, options, names)
 			if err != nil {
 				return err
 			}

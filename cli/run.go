@@ -353,7 +353,7 @@ func compareWithRelease(cmd *cobra.Command, report *reports.Run) {
 	if isQuiet(cmd) {
 		return
 	}
-	if answer := search.OnRelease(cmd.Context(), harness.Directory(report.Dir), cmd.ErrOrStderr()); answer != "" {
+	if answer := search.OnRelease(cmd.Context(), harness.Runner{}, harness.Directory(report.Dir), cmd.ErrOrStderr()); answer != "" {
 		_ = printResult(textOutput(cmd), mask.Lines("  release  "+answer)+"\n") // The verdict stands without it.
 	}
 }

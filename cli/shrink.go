@@ -40,7 +40,7 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 			if options.Runs, err = configuredRuns(cmd); err != nil {
 				return err
 			}
-			result, err := shrink.Run(cmd.Context(), dir, options, progressTo(cmd, cmd.ErrOrStderr()))
+			result, err := shrink.Run(cmd.Context(), harness.Runner{IsStandalone: true}, dir, options, progressTo(cmd, cmd.ErrOrStderr()))
 			if errors.Is(err, shrink.ErrNotAgain) {
 				*status = harness.StatusUnknown
 				return showShrunk(cmd, shrunkTest{Reason: err.Error()}, err.Error()+"\nhelp    "+reports.Troubleshooting+"\n")

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/replay"
@@ -85,17 +86,17 @@ func (f *simulateFlags) simulate(cmd *cobra.Command, status *harness.Status) err
 	searches := slices.ContainsFunc([]string{"seeds", "rule", "variants", "budget", "shard", "workers"}, hasFlag)
 	repeats := namesSavedRun(cmd, &plan, from) && !searches
 	// capsize.yaml may have the cluster of real runs.
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
 	plan.Hosts = nil
 	plan.BasePort = 0
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		return from.withOrigin(err)
 	}
 	printWarnings(cmd, &plan)
 	switch {
 	case f.debug && !repeats:
 		return &harness.UsageError{Reason: "--debug repeats one run: pass only its plan.yaml with --config"}
-	case f.debug && plan.NeedsSupervisor():
+	case f.debug && harness.NeedsSupervisor(&plan):
 		return f.debugSupervised(cmd, plan, status)
 	case hasFlag("debug-at") || hasFlag("debug-node"):
 		return &harness.UsageError{Reason: "--debug-at and --debug-node need --debug, and a system file without package"}
@@ -127,7 +128,7 @@ func rejectUnused(cmd *cobra.Command) error {
 // namesSavedRun reports whether a plan is that of one run. It warns if the history of that run cannot be repeated.
 func namesSavedRun(cmd *cobra.Command, plan *harness.Plan, from *sources) bool {
 	written, isSaved := rundir.PlanVersion(from.file)
-	if isSaved && plan.Cluster != virtual.Cluster && plan.System == harness.DefaultPlan().System {
+	if isSaved && plan.Cluster != plans.Virtual && plan.System == harness.DefaultPlan().System {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this plan is from real processes or from the former simulator of the "+
 			"reference node, so the history differs from that of its run")
 		return true
@@ -135,7 +136,7 @@ func namesSavedRun(cmd *cobra.Command, plan *harness.Plan, from *sources) bool {
 	if warning := replay.VersionWarning(written, self.Build()); isSaved && warning != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
-	return plan.Cluster == virtual.Cluster && plan.Seed != 0
+	return plan.Cluster == plans.Virtual && plan.Seed != 0
 }
 
 // maxRepetitions is how often a saved plan runs at most, if its history differs each time.

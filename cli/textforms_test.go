@@ -24,6 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -102,7 +103,7 @@ func TestEachFormOfAFileIsReadLikeTheCleanOneOrRefusedWithTheCause(t *testing.T)
 		"history.jsonl": {`{"capsize":"history","version":1}` + "\n" +
 			both(`{"index":%[2]d,"time":0,"process":0,"type":"%[1]s","f":"write","value":"grün"}`), history},
 		"porcupine.json": {"[\n" + `{"ClientId":0,"Input":{"Op":"put","Value":"grün"},"Call":1,"Return":2}]`, history},
-		"plan.yaml":      {"# note\nlog-pattern: grün\n", func(path string) (any, error) { return harness.LoadPlan(path) }},
+		"plan.yaml":      {"# note\nlog-pattern: grün\n", func(path string) (any, error) { return plans.Load(path) }},
 		"system.yaml": {"# note\nenv: {A: grün}\n" + string(system), func(path string) (any, error) {
 			spec, err := command.Load(path)
 			if err != nil {
@@ -121,8 +122,8 @@ func TestEachFormOfAFileIsReadLikeTheCleanOneOrRefusedWithTheCause(t *testing.T)
 			return m.Tests[0].Systems[0].Value, nil
 		}},
 		"known.yaml": {"# note\n- {kind: crash, match: grün}\n", func(path string) (any, error) {
-			p := harness.Plan{Known: harness.KnownFindings{path}}
-			err := p.ReadKnownFiles("")
+			p := harness.Plan{Known: plans.KnownFindings{path}}
+			err := harness.ReadKnownFiles(&p, "")
 			return p.Known, err
 		}},
 		"mapping.yaml": {"# note\noperations: {grün: read}\n", func(path string) (any, error) {

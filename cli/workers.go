@@ -21,8 +21,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // clusterKeys are the keys of a plan that say where the workers run.
@@ -275,22 +275,22 @@ func flagText(flag *pflag.Flag) string {
 }
 
 // checkWorkerClusters refuses a command of which no test can run in a restricted pod, and warns of single tests.
-func checkWorkerClusters(cmd *cobra.Command, plans []harness.Plan) error {
-	others := lists.Filter(plans, func(p harness.Plan) bool {
-		return !slices.Contains([]string{"local", "kubernetes", virtual.Cluster}, p.Cluster)
+func checkWorkerClusters(cmd *cobra.Command, tests []harness.Plan) error {
+	others := lists.Filter(tests, func(p harness.Plan) bool {
+		return !slices.Contains([]string{"local", "kubernetes", plans.Virtual}, p.Cluster)
 	})
 	reason := "a worker can use only the clusters local and kubernetes"
-	first := &plans[0]
-	if !slices.ContainsFunc(plans, func(p harness.Plan) bool {
+	first := &tests[0]
+	if !slices.ContainsFunc(tests, func(p harness.Plan) bool {
 		return p.Cluster != "local" || p.System != first.System || p.SystemFile != first.SystemFile
 	}) {
 		// The workers report a system that cannot be made.
 		if traits, _ := (harness.RunOptions{Installed: true}).TraitsOf(cmd.Context(), first); traits.OneAddress {
-			others = plans
+			others = tests
 			reason = "each node of this system needs its own address, so workers need the cluster kubernetes"
 		}
 	}
-	if len(others) == len(plans) {
+	if len(others) == len(tests) {
 		return &harness.UsageError{Reason: reason}
 	}
 	if len(others) > 0 {

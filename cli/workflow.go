@@ -24,7 +24,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/plans"
 )
 
 //go:embed templates/*.tmpl
@@ -142,9 +142,10 @@ func (w workflow) files() (list []projectFile, err error) {
 func canSimulate(path string) bool {
 	plan := harness.DefaultPlan()
 	plan.System, plan.SystemFile = "command", path
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
+	harness.KeepSystemFile(&plan)
 	plan.Workload = plan.DefaultWorkload()
-	return !plan.NeedsSupervisor() && plan.Validate() == nil
+	return !harness.NeedsSupervisor(&plan) && harness.Validate(&plan) == nil
 }
 
 // fillTemplate returns the text of a file that a command creates.

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -31,7 +32,7 @@ func TestEveryKindOfYAMLFileHasAnchorsAndALimitAndIsReadWhole(t *testing.T) {
 		load       func(path string) (right bool, err error)
 	}{
 		{"plan", plan, func(path string) (bool, error) {
-			p, err := harness.LoadPlan(path)
+			p, err := plans.Load(path)
 			return p.Nodes == 1, err
 		}},
 		{"plan", plan, func(path string) (bool, error) {
@@ -60,8 +61,8 @@ func TestEveryKindOfYAMLFileHasAnchorsAndALimitAndIsReadWhole(t *testing.T) {
 			return err == nil && cases[0].About == "text", err
 		}},
 		{"", "x-a: &a {kind: g0}\nknown: [*a]", func(path string) (bool, error) {
-			p := harness.Plan{Known: harness.KnownFindings{path}}
-			err := p.ReadKnownFiles("")
+			p := harness.Plan{Known: plans.KnownFindings{path}}
+			err := harness.ReadKnownFiles(&p, "")
 			return strings.Contains(p.Known.String(), "g0"), err
 		}},
 		{"", "x-a: &a read\noperations: {get: *a}", func(path string) (bool, error) {

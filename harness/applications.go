@@ -5,7 +5,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/plainlock"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -25,28 +24,15 @@ func (r *run) failovers() []string {
 	if p.system.file.Data != "" && (slices.Contains(p.Nemesis, "none") || slices.ContainsFunc(p.Nemesis, kills)) {
 		faults = append(faults, faultspec.ProbeKill)
 	}
-	if p.isSimulatedProgram() { // real runs prepare partitions only if their schedule has one
+	if isSimulatedProgram(&p.Plan) { // real runs prepare partitions only if their schedule has one
 		faults = append(faults, faultspec.ProbePartition)
 	}
 	return faults
 }
 
-// finalUpgrade returns the release to which the nodes of an application are upgraded when the clients have stopped, or
-// "". The answers before and after an earlier upgrade could not be compared. Without reads there is no
-// comparison, so the upgrade is an ordinary fault.
-func (p *Plan) finalUpgrade() string {
-	if p.Workload != requests.Application {
-		return ""
-	}
-	if file := p.fileDefaults(); file.Data == "" || len(file.Client.Reads) == 0 {
-		return ""
-	}
-	return p.UpgradeTo
-}
-
 // lockCheckers returns the checker of the holders for the workload lock of a system file.
 func (p *resolvedPlan) lockCheckers() []checkers.Checker {
-	if p.Workload != "lock" || !p.hasSystemFile() {
+	if p.Workload != "lock" || !p.HasSystemFile() {
 		return nil
 	}
 	lock := p.system.file.Locks()

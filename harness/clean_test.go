@@ -21,7 +21,7 @@ func localRun(t *testing.T, runs, name string, change func(*Plan)) Directory {
 	}
 	plan := DefaultPlan()
 	change(&plan)
-	err = errors.Join(plan.Save(dir.Plan()), rundir.Facts{ID: "0102-150405-" + name}.Save(dir), os.MkdirAll(filepath.Join(dir.Cluster(), "n1", "data"), 0o755),
+	err = errors.Join(SavePlan(&plan, dir.Plan()), rundir.Facts{ID: "0102-150405-" + name}.Save(dir), os.MkdirAll(filepath.Join(dir.Cluster(), "n1", "data"), 0o755),
 		os.WriteFile(dir.History(), []byte("recorded\n"), 0o600))
 	if err != nil {
 		t.Fatal(err)

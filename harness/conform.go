@@ -30,7 +30,7 @@ func Conform(
 	ctx context.Context, plan Plan, out io.Writer, report func(conform.Finding),
 ) (findings []conform.Finding, err error) {
 	plan.Nemesis, plan.Schedule = []string{"none"}, ""
-	resolved, err := plan.resolveToRun()
+	resolved, err := resolveToRun(&plan)
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +50,7 @@ func Conform(
 				r.progress.Say("the logs of the nodes are in %s", dir)
 			}
 		}
-		if !r.plan.hasSystemFile() {
+		if !r.plan.HasSystemFile() {
 			return err
 		}
 		// The failovers have changed the fields that describe a node. And a cluster that does not seem to serve may only
@@ -75,7 +75,7 @@ func Conform(
 
 // survey shows a learner how the nodes answer the requests of a system file.
 func (r *run) survey(ctx context.Context, d *deploy.Deployment, learner *conventions.Learner) {
-	if spec := r.plan.system.file; r.plan.hasSystemFile() && d.Phases != nil && len(spec.Client.Program) == 0 {
+	if spec := r.plan.system.file; r.plan.HasSystemFile() && d.Phases != nil && len(spec.Client.Program) == 0 {
 		learner.Survey(ctx, d.System, d.Cluster, spec.OwnRequests())
 	}
 }
@@ -152,7 +152,7 @@ func (r *run) conform(
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Starter.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
 		Workloads: described, Deletes: r.plan.canDelete(), Groups: r.plan.system.groups, Storage: storage, Try: d.Try,
-		Described: r.plan.hasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
+		Described: r.plan.HasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
 		Swapless: r.plan.isSwapless(),
 		Log:      func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
 		Block: func(ctx context.Context, pairs []faultspec.Pair) error {

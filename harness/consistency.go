@@ -29,7 +29,7 @@ func (p *resolvedPlan) modelFor(workload string) (string, error) {
 	for _, name := range spec.Consistency {
 		model, err := consistency.Parse(name)
 		if err != nil {
-			return "", &UsageError{"system-file", p.SystemFile, err.Error()}
+			return "", invalid("system-file", p.SystemFile, err.Error())
 		}
 		if model == consistency.Linearizable || model == consistency.StrictSerializable {
 			return "", nil
@@ -38,9 +38,9 @@ func (p *resolvedPlan) modelFor(workload string) (string, error) {
 			return name, nil
 		}
 	}
-	return "", &UsageError{"workload", workload, fmt.Sprintf("it cannot be checked for %s, which %s promises: "+
+	return "", invalid("workload", workload, fmt.Sprintf("it cannot be checked for %s, which %s promises: "+
 		"choose another workload, or add a model of this one to the list in the key consistency, such as %s",
-		strings.Join(spec.Consistency, " or "), p.SystemFile, consistency.Linearizable)}
+		strings.Join(spec.Consistency, " or "), p.SystemFile, consistency.Linearizable))
 }
 
 // canCheck reports whether a workload has a model. It asks a new instance, because a promise changes it.

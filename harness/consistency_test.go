@@ -35,20 +35,20 @@ func TestEachWorkloadIsCheckedForTheFirstPromisedModelThatItHas(t *testing.T) {
 		{"[pl-si, linearizable]", "register", "", ""},
 	} {
 		plan := planWith(c.models, c.workload, c.flag)
-		if err := plan.Validate(); err != nil || mustResolve(t, plan).model() != c.want {
+		if err := Validate(&plan); err != nil || mustResolve(t, plan).model() != c.want {
 			t.Errorf("%+v: %q, %v", c, mustResolve(t, plan).model(), err)
 		}
 	}
 	misspelt := planWith("[regular, sequental]", "register", "")
-	if err := misspelt.Validate(); err == nil || !strings.Contains(err.Error(), "sequental") {
+	if err := Validate(&misspelt); err == nil || !strings.Contains(err.Error(), "sequental") {
 		t.Errorf("a misspelt model: %v", err)
 	}
 	plan := planWith("eventual", "list-transactions", "")
-	if err := plan.Validate(); err == nil || !strings.Contains(err.Error(), "cannot be checked for eventual") {
+	if err := Validate(&plan); err == nil || !strings.Contains(err.Error(), "cannot be checked for eventual") {
 		t.Errorf("a workload without the model: %v", err)
 	}
 	plan.Workload = "register"
-	space, err := plan.Space()
+	space, err := Space(&plan)
 	if err != nil || !slices.Contains(space.Workloads, "register") || slices.Contains(space.Workloads, "list-transactions") {
 		t.Errorf("a search draws %q: %v", space.Workloads, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -31,10 +30,10 @@ func LoadDigest(d Directory) (rundir.Digest, error) {
 		facts.Started, _ = rundir.DirectoryTime(facts.ID) // zero: the list shows the run last
 	}
 	title := plan.System
-	if plan.hasSystemFile() {
-		title = cmp.Or(plan.fileDefaults().Name, title) // a list of runs also shows one whose file is damaged
+	if plan.HasSystemFile() {
+		title = cmp.Or(fileDefaults(&plan).Name, title) // a list of runs also shows one whose file is damaged
 	}
-	digest = facts.Summarize(plan.digest(title))
+	digest = facts.Summarize(plan.Digest(title))
 	digest.Damaged = damaged
 	judgement, err := rundir.LoadJudgement(d)
 	if err != nil {
@@ -42,12 +41,4 @@ func LoadDigest(d Directory) (rundir.Digest, error) {
 	}
 	digest.Title, digest.Kind = judgement.Title, judgement.Kind
 	return digest.Judged(judgement.Verdict, judgement.Headline, judgement.Results), nil
-}
-
-// digest returns the part of a run's digest that its plan determines.
-func (p *Plan) digest(system string) rundir.Digest {
-	return rundir.Digest{
-		Name: p.Name, System: system, Release: workcopy.Label(p.SystemVersion), Cluster: p.Cluster,
-		Workload: p.Workload, Nemesis: p.Nemesis, Seed: p.Seed,
-	}
 }

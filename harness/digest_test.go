@@ -18,7 +18,7 @@ func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {
 			t.Fatal(err)
 		}
 		d := Directory(path)
-		if err := plan.Save(d.Plan()); err != nil {
+		if err := SavePlan(&plan, d.Plan()); err != nil {
 			t.Fatal(err)
 		}
 		if err := (rundir.Facts{ID: "7", Started: started}).Save(d); err != nil {

@@ -24,7 +24,7 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 		return nil, err
 	}
 	resolved.Nemesis, resolved.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
-	if plan.isSupervised() {
+	if isSupervised(&plan) {
 		return resolved.doctorSupervised(ctx, RunOptions{Out: out})
 	}
 	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
@@ -49,10 +49,10 @@ type Fit struct {
 	Refused   []string // faults that the plan names and that cannot happen, with the reasons: a run does not start
 }
 
-// Fit compares the plan with the survey of its cluster. An error names a step of the schedule that is not supported: a
+// FitOf compares the plan with the survey of its cluster. An error names a step of the schedule that is not supported: a
 // run would not start.
-func (p *Plan) Fit(survey schedule.Survey) (Fit, error) {
-	resolved, err := p.resolve()
+func FitOf(p *Plan, survey schedule.Survey) (Fit, error) {
+	resolved, err := resolve(*p)
 	if err != nil {
 		return Fit{}, err
 	}
@@ -63,7 +63,7 @@ func (p *Plan) Fit(survey schedule.Survey) (Fit, error) {
 	survey = resolved.surveyFor(planned, survey)
 	fit := Fit{Without: survey.Missing(planned)}
 	fit.Faultless = len(fit.Without) > 0 && len(fit.Without) == len(planned.RandomFaults()) && len(planned.Steps) == 0
-	_, err = p.expandOn(survey, planned)
+	_, err = resolved.expandOn(survey, planned)
 	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
 		fit.Refused = refusal.Reasons
 		return fit, nil

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
 )
 
 func TestTheElectionTimeoutSetsThePace(t *testing.T) {
@@ -34,13 +35,24 @@ func TestTheElectionTimeoutSetsThePace(t *testing.T) {
 func TestWithItsOwnHeartbeatTheElectionTimeoutOfEtcdCanBeSetButIsNotDrawn(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System, plan.NodeArgs = "etcd", []string{"--heartbeat-interval=100"}
-	if space, err := plan.Space(); err != nil || len(space.Settings) != 1 || space.Settings[0].Name != "snapshot-count" {
+	if space, err := Space(&plan); err != nil || len(space.Settings) != 1 || space.Settings[0].Name != "snapshot-count" {
 		t.Errorf("%v, %v", space.Settings, err)
 	}
 	plan.Settings = []string{"election-timeout=2000"}
 	if err := mustResolve(t, plan).validateSettings(); err != nil {
 		t.Error(err)
 	}
+}
+
+// subjectOf returns what a search knows about a plan without building its system.
+func subjectOf(t *testing.T, plan Plan) *subject.Subject {
+	t.Helper()
+	s := new(subject.Subject)
+	if err := mustResolve(t, plan).describeSpace(&s.Described); err != nil {
+		t.Fatal(err)
+	}
+	s.System = s.Described.Space
+	return s
 }
 
 func TestASearchDrawsTheWatchesAndDeletesThatASystemHas(t *testing.T) {
@@ -55,13 +67,10 @@ func TestASearchDrawsTheWatchesAndDeletesThatASystemHas(t *testing.T) {
 	} {
 		plan := DefaultPlan()
 		plan.System, plan.SystemFile = "command", "../docs/examples/"+c.file
-		space, err := plan.Space()
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := subjectOf(t, plan)
 		var watches, deletes bool
 		for seed := range uint64(20) {
-			drawn, _ := plan.Draw(seed, space, plankey.SetOf(func(key string) bool { return slices.Contains(c.set, key) }))
+			drawn, _ := s.Draw(plan, seed, s.System, plankey.SetOf(func(key string) bool { return slices.Contains(c.set, key) }))
 			watches = watches || drawn.Workload == "watch"
 			deletes = deletes || drawn.Deletes
 		}

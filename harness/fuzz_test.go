@@ -6,6 +6,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -13,7 +14,7 @@ import (
 func FuzzPlan(f *testing.F) {
 	dir := Directory(f.TempDir())
 	seed := DefaultPlan()
-	if err := seed.Save(dir.Plan()); err != nil {
+	if err := SavePlan(&seed, dir.Plan()); err != nil {
 		f.Fatal(err)
 	}
 	saved, err := os.ReadFile(dir.Plan())
@@ -26,15 +27,15 @@ func FuzzPlan(f *testing.F) {
 		if err := os.WriteFile(dir.Plan(), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		plan, err := LoadPlan(dir.Plan())
+		plan, err := plans.Load(dir.Plan())
 		if err != nil {
 			return
 		}
-		if err := plan.Save(dir.Plan()); err != nil {
+		if err := SavePlan(&plan, dir.Plan()); err != nil {
 			t.Fatal(err)
 		}
 		// Their texts are compared, because an empty list is the same as none.
-		if again, err := LoadPlan(dir.Plan()); err != nil || fmt.Sprintf("%+v", again) != fmt.Sprintf("%+v", plan) {
+		if again, err := plans.Load(dir.Plan()); err != nil || fmt.Sprintf("%+v", again) != fmt.Sprintf("%+v", plan) {
 			t.Errorf("the plan\n%+v\nis saved as\n%+v\n%v", plan, again, err)
 		}
 	})

@@ -38,10 +38,11 @@ func (p *resolvedPlan) checkStepGroups(planned schedule.Schedule) error {
 
 // groupsToAimAt is [explore.System].Groups. A group without keys, such as one that places the others, is of its own
 // kind, so it is listed more often.
-func (p Plan) groupsToAimAt(count int, workload string) explore.Groups {
-	p.Groups = count
-	p.Workload = workload
-	resolved, err := p.resolve()
+func (p *resolvedPlan) groupsToAimAt(count int, workload string) explore.Groups {
+	plan := p.Plan
+	plan.Groups = count
+	plan.Workload = workload
+	resolved, err := resolve(plan)
 	if err != nil {
 		return explore.Groups{Refused: true}
 	}

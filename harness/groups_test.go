@@ -48,7 +48,7 @@ func TestAPlanThatDoesNotFitTheGroupsIsRejected(t *testing.T) {
 	} {
 		plan := DefaultPlan()
 		plan.System, plan.Groups, plan.Schedule = c.system, c.groups, file
-		err := plan.Validate()
+		err := Validate(&plan)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v: %v", c, err)
 		}

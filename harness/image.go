@@ -8,11 +8,11 @@ import (
 
 // DefaultCluster returns the cluster for a user who has chosen none: "docker" if the system is an image, and "netns" if
 // its file promises to survive names that do not resolve.
-func (p *Plan) DefaultCluster() string {
-	if p.fileDefaults().Image != "" {
+func DefaultCluster(p *Plan) string {
+	if fileDefaults(p).Image != "" {
 		return "docker"
 	}
-	if p.fileDefaults().Traits.Promises(traits.UnresolvedNames) { // local nodes have no names
+	if fileDefaults(p).Traits.Promises(traits.UnresolvedNames) { // local nodes have no names
 		return "netns"
 	}
 	return DefaultPlan().Cluster

@@ -54,13 +54,13 @@ func (r *recording) saveRun(t *testing.T, plan Plan, alarm *checkers.Alarm) Dire
 	dir := Directory(t.TempDir())
 	plan.Name, plan.Nodes, plan.MinOK, plan.Nemesis = "small", 1, 1, []string{"none"}
 	now := time.Now()
-	facts := rundir.Facts{ID: "x", Nodes: plan.nodeNames(), Started: now, Ended: now, LeaderUnreported: true, Alarm: alarm}
+	facts := rundir.Facts{ID: "x", Nodes: plan.NodeNames(), Started: now, Ended: now, LeaderUnreported: true, Alarm: alarm}
 	var b bytes.Buffer
 	w, err := histories.NewWriter(&b, histories.Header{Run: "x", Started: now})
 	for i := range r.events {
 		err = errors.Join(err, w.Write(&r.events[i]))
 	}
-	err = errors.Join(err, w.Flush(), os.WriteFile(dir.History(), b.Bytes(), 0o644), plan.Save(dir.Plan()), facts.Save(dir))
+	err = errors.Join(err, w.Flush(), os.WriteFile(dir.History(), b.Bytes(), 0o644), SavePlan(&plan, dir.Plan()), facts.Save(dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,15 +18,15 @@ var errInspected = errors.New("the run was ended for a debugger")
 // runs a command with the terminal, such as gdb -p, to which it adds the process ID of a node. The node cannot continue
 // afterwards, and no run directory remains.
 func Inspect(ctx context.Context, plan Plan, at time.Time, node string, command []string) error {
-	if !plan.isSupervised() {
+	if !isSupervised(&plan) {
 		return &UsageError{Reason: "only a program that runs under the supervisor can be stopped at a given time"}
 	}
-	p, err := plan.resolveToRun()
+	p, err := resolveToRun(&plan)
 	if err != nil {
 		return err
 	}
 	p.applyDefaults()
-	if err := oneOf("node", node, p.nodeNames()); err != nil {
+	if err := oneOf("node", node, p.NodeNames()); err != nil {
 		return err
 	}
 	planned, err := RunOptions{}.validateHere(p)

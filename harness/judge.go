@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
@@ -59,7 +60,7 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r.plan, err = plan.resolve()
+	r.plan, err = resolve(plan)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir.Plan(), err)
 	}
@@ -84,8 +85,8 @@ func loadRun(dir Directory) (r *recorded, err error) {
 
 // planOf reads the plan of a run, and lets it name the copy of the system file.
 func planOf(dir Directory) (Plan, error) {
-	plan, err := LoadPlan(dir.Plan())
-	if plan.hasSystemFile() {
+	plan, err := plans.Load(dir.Plan())
+	if plan.HasSystemFile() {
 		plan.SystemFile = dir.System()
 	}
 	return plan, err
@@ -93,7 +94,7 @@ func planOf(dir Directory) (Plan, error) {
 
 // judgeOptions returns what the plan and its system promise. The checkers write their pictures to dir.
 func (p *resolvedPlan) judgeOptions(dir Directory, facts *rundir.Facts) (o verdict.Options, err error) {
-	if err := p.validateChecks(); err != nil {
+	if err := validateChecks(&p.Plan); err != nil {
 		return o, err
 	}
 	workload, err := p.makeWorkload()
@@ -107,14 +108,14 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *rundir.Facts) (o verdi
 		QuorumServes: promises.QuorumServes(), AppliedTerms: promises.AppliedTerms,
 		Documented: p.documentedErrors(), RecoveryLimit: p.RecoveryLimit, MinOK: p.MinOK,
 		Traits:   p.declaredTraits(),
-		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.hasSystemFile(),
+		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.HasSystemFile(),
 	}
 	o.Workload = append(o.Workload, p.lockCheckers()...)
 	o.RecoveryLimit += p.startAllowance()
 	if o.QuorumServes.Bound > 0 {
 		o.QuorumServes.Bound += p.startAllowance()
 	}
-	o.LogPattern, o.LogIgnore, err = p.logPatterns()
+	o.LogPattern, o.LogIgnore, err = logPatterns(&p.Plan)
 	return o, err
 }
 
@@ -148,7 +149,7 @@ func (r *recorded) saveJudgement(ctx context.Context) (*Judgement, error) {
 // writeReports writes the digest and the reports of a judged run.
 func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) {
 	report := r.report(j)
-	return j, report, publish.Run(r.Run, report, r.plan.digest(r.plan.system.title))
+	return j, report, publish.Run(r.Run, report, r.plan.Digest(r.plan.system.title))
 }
 
 func (r *recorded) report(j *Judgement) *reports.Run {

@@ -62,13 +62,13 @@ func (r *recording) save(t *testing.T, facts rundir.Facts) Directory {
 	dir := Directory(t.TempDir())
 	plan := DefaultPlan()
 	plan.Name, plan.Nodes, plan.MinOK = "small", 3, 1
-	facts.ID, facts.Nodes, facts.Started, facts.LeaderUnreported = "x", plan.nodeNames(), time.Now(), true
+	facts.ID, facts.Nodes, facts.Started, facts.LeaderUnreported = "x", plan.NodeNames(), time.Now(), true
 	var b bytes.Buffer
 	w, err := histories.NewWriter(&b, histories.Header{Run: "x", Started: facts.Started})
 	for i := range r.events {
 		err = errors.Join(err, w.Write(&r.events[i]))
 	}
-	if err := errors.Join(err, w.Flush(), os.WriteFile(dir.History(), b.Bytes(), 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
+	if err := errors.Join(err, w.Flush(), os.WriteFile(dir.History(), b.Bytes(), 0o644), SavePlan(&plan, dir.Plan()), facts.Save(dir)); err != nil {
 		t.Fatal(err)
 	}
 	return dir
@@ -195,7 +195,7 @@ func TestARunWhoseCheckerWasKilledIsNotInvalid(t *testing.T) {
 func TestARunWithoutClientsIsAFailureOfTheHarness(t *testing.T) {
 	dir := Directory(t.TempDir())
 	plan, facts := DefaultPlan(), rundir.Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
-	if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
+	if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), SavePlan(&plan, dir.Plan()), facts.Save(dir)); err != nil {
 		t.Fatal(err)
 	}
 	j, _, err := Judge(t.Context(), dir)
@@ -224,7 +224,7 @@ func TestAnEditedRunDirectoryIsNotJudgedWithWeakerCheckers(t *testing.T) {
 		dir := Directory(t.TempDir())
 		plan, facts := DefaultPlan(), rundir.Facts{ID: "x", Nodes: []string{"n1"}, Started: time.Now()}
 		edit(&plan, &facts)
-		if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
+		if err := errors.Join(os.WriteFile(dir.History(), nil, 0o644), SavePlan(&plan, dir.Plan()), facts.Save(dir)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := loadRun(dir); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), "for "+want) {

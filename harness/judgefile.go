@@ -103,7 +103,7 @@ func (o FileOptions) withLimits(plan *Plan) error {
 	if o.RequireComplete || o.AllowIncomplete {
 		plan.RequireComplete = new(o.RequireComplete)
 	}
-	return plan.validateChecks()
+	return validateChecks(plan)
 }
 
 // open validates the options and reads the history. The caller must close it.
@@ -118,7 +118,7 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 		Promise: func(workload any, name string) error { return promise(workload, name, o.Consistency) },
 		Checkers: func(workload string) ([]checkers.Checker, error) {
 			plan.Workload, plan.Consistency = workload, o.Consistency
-			resolved, err := plan.resolve()
+			resolved, err := resolve(plan)
 			if err != nil {
 				return nil, err
 			}
@@ -138,7 +138,7 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 	}
 	var err error
 	if options.Mapping, err = readMapping(o.Mapping); err != nil {
-		return nil, &UsageError{"--mapping", o.Mapping, err.Error()}
+		return nil, invalid("--mapping", o.Mapping, err.Error())
 	}
 	h, err := historyfile.Open(ctx, path, options)
 	return h, asUsageError(err)
@@ -147,7 +147,7 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 // asUsageError turns the refusal of a file into a [UsageError], and returns any other error as it is.
 func asUsageError(err error) error {
 	if refusal, is := errors.AsType[*historyfile.Refusal](err); is {
-		return &UsageError{refusal.Key, refusal.Value, refusal.Reason}
+		return invalid(refusal.Key, refusal.Value, refusal.Reason)
 	}
 	return err
 }

@@ -1,14 +1,12 @@
 package harness
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 
 	"go.yaml.in/yaml/v4"
@@ -21,76 +19,22 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// KnownFindings are findings that are counted, but are no violations. An item is the word "shipped" for the open bugs
-// of a built-in system, the path of a YAML file with a list of entries, or one entry in braces. An entry has the keys
-// of a [command.Known].
-type KnownFindings []string
-
 // shippedFindings is the item for the entries that come with Capsize.
 const shippedFindings = "shipped"
 
-func isEntry(item string) bool { return strings.HasPrefix(item, "{") }
-
-// itemOf returns the item for a mapping.
-func itemOf(entry map[string]string) string {
-	var text strings.Builder
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(entry) // it has only strings
-	return strings.TrimSpace(text.String())
-}
-
-// UnmarshalYAML accepts a list of words and mappings, or words that are separated by commas.
-func (k *KnownFindings) UnmarshalYAML(node *yaml.Node) error {
-	*k = nil
-	items := []*yaml.Node{node}
-	if node.Kind == yaml.SequenceNode {
-		items = node.Content
-	}
-	for _, item := range items {
-		var word string
-		var entry map[string]string
-		switch {
-		case item.Decode(&word) != nil:
-			if err := item.Decode(&entry); err != nil {
-				return err
-			}
-			*k = append(*k, itemOf(entry))
-		case item == node && !isEntry(word):
-			*k = lists.Map(strings.FieldsFunc(word, func(r rune) bool { return r == ',' }), strings.TrimSpace)
-		default:
-			*k = append(*k, word)
-		}
-	}
-	return nil
-}
-
-// MarshalYAML writes the entries as mappings.
-func (k KnownFindings) MarshalYAML() (any, error) {
-	return lists.Map(k, func(item string) any {
-		var entry map[string]string
-		if isEntry(item) && yaml.Unmarshal([]byte(item), &entry) == nil {
-			return entry
-		}
-		return item
-	}), nil
-}
-
-// String returns the items, separated by commas.
-func (k KnownFindings) String() string { return strings.Join(k, ",") }
-
 // ReadKnownFiles replaces each file in Known by its entries, so that the plan can be used elsewhere. The paths are
 // relative to dir.
-func (p *Plan) ReadKnownFiles(dir string) error {
-	var items KnownFindings
+func ReadKnownFiles(p *Plan, dir string) error {
+	var items plans.KnownFindings
 	for _, item := range p.Known {
-		if item == shippedFindings || isEntry(item) {
+		if item == shippedFindings || plans.IsKnownEntry(item) {
 			items = append(items, item)
 			continue
 		}
@@ -104,7 +48,7 @@ func (p *Plan) ReadKnownFiles(dir string) error {
 		}
 		entries, err := parseKnown(text)
 		if err != nil {
-			return &UsageError{"known", item, err.Error()}
+			return invalid("known", item, err.Error())
 		}
 		items = append(items, itemsOf(entries)...)
 	}
@@ -158,19 +102,19 @@ func entriesOf(written []command.Known) known.List {
 	return lists.Map(written, func(entry command.Known) known.Entry { return known.Entry(entry) })
 }
 
-func itemsOf(entries known.List) KnownFindings { return lists.Map(entries, known.Entry.JSON) }
+func itemsOf(entries known.List) plans.KnownFindings { return lists.Map(entries, known.Entry.JSON) }
 
 // ownKnown returns the entries of the key known. It leaves out one with an empty condition, so that a stored run opens,
 // and [resolvedPlan.validateKnown] refuses it in a new one.
-func (p Plan) ownKnown() (all known.List, err error) {
-	if err := p.ReadKnownFiles(""); err != nil {
+func ownKnown(p Plan) (all known.List, err error) {
+	if err := ReadKnownFiles(&p, ""); err != nil {
 		return nil, err
 	}
 	isListed := make(map[known.Entry]bool)
 	for _, item := range p.Known {
-		entries, err := p.entriesOfItem(item)
+		entries, err := entriesOfItem(&p, item)
 		if err != nil && !errors.Is(err, yamlfile.ErrEmptyValue) {
-			return nil, &UsageError{"known", item, err.Error()}
+			return nil, invalid("known", item, err.Error())
 		}
 		for _, entry := range entries {
 			if !isListed[entry] {
@@ -182,9 +126,9 @@ func (p Plan) ownKnown() (all known.List, err error) {
 	return all, nil
 }
 
-func (p *Plan) entriesOfItem(item string) (known.List, error) {
+func entriesOfItem(p *Plan, item string) (known.List, error) {
 	if item == shippedFindings {
-		return p.shippedEntries(), nil
+		return shippedEntries(p), nil
 	}
 	entries, err := parseKnown([]byte("[" + item + "]"))
 	if err != nil {
@@ -197,8 +141,8 @@ func (p *Plan) entriesOfItem(item string) (known.List, error) {
 }
 
 // shippedEntries returns the open bugs of the system. The program of a system file may use any library.
-func (p *Plan) shippedEntries() known.List {
-	if p.hasSystemFile() {
+func shippedEntries(p *Plan) known.List {
+	if p.HasSystemFile() {
 		return shipped.OfLibraries()
 	}
 	return shipped.Of(p.System)
@@ -206,8 +150,8 @@ func (p *Plan) shippedEntries() known.List {
 
 // shippedCaveat says if the program lacks the hooks that its known findings need; "" if it has them.
 func (p *resolvedPlan) shippedCaveat() string {
-	isBuiltElsewhere := p.hasSystemFile() || p.NodeBinary != "" && p.system.Module != ""
-	if !isBuiltElsewhere || p.isSimulatedProgram() || len(p.knownFindings().Causes()) == 0 {
+	isBuiltElsewhere := p.HasSystemFile() || p.NodeBinary != "" && p.system.Module != ""
+	if !isBuiltElsewhere || isSimulatedProgram(&p.Plan) || len(p.knownFindings().Causes()) == 0 {
 		return ""
 	}
 	return "the shipped known findings of libraries have no effect, because Capsize " +
@@ -221,7 +165,7 @@ func (p *resolvedPlan) knownFindings() known.List {
 
 // causeHint names an open bug whose cause has occurred in a run that does not list it; "" if there is none.
 func (p *resolvedPlan) causeHint(events []histories.Event) string {
-	for _, entry := range p.shippedEntries() {
+	for _, entry := range shippedEntries(&p.Plan) {
 		isCause := func(e histories.Event) bool { return e.F == known.CauseEvent && e.Key == entry.Cause }
 		at := slices.IndexFunc(events, isCause)
 		if at >= 0 && !slices.Contains(p.knownFindings().Causes(), entry.Cause) {
@@ -244,15 +188,15 @@ func (p *resolvedPlan) shippedHint() string {
 
 // validateKnown checks the entries of the key known.
 func (p *resolvedPlan) validateKnown() error {
-	for _, item := range lists.Filter(p.Known, isEntry) {
-		if _, err := p.entriesOfItem(item); err != nil {
-			return &UsageError{"known", item, err.Error()}
+	for _, item := range lists.Filter(p.Known, plans.IsKnownEntry) {
+		if _, err := entriesOfItem(&p.Plan, item); err != nil {
+			return invalid("known", item, err.Error())
 		}
 	}
 	names := p.namesInKnown()
 	for _, entry := range p.system.known {
 		if err := names.check(entry); err != nil {
-			return &UsageError{"known", entry.String(), err.Error()}
+			return invalid("known", entry.String(), err.Error())
 		}
 	}
 	return nil

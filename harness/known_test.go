@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
+	"github.com/capsize-raft/capsize/internal/plans"
 )
 
 func TestARunSavesTheShippedFindingsOfItsSystem(t *testing.T) {
@@ -16,7 +17,7 @@ func TestARunSavesTheShippedFindingsOfItsSystem(t *testing.T) {
 		plan := DefaultPlan()
 		plan.System = system
 		hasHint := mustResolve(t, plan).shippedHint() != ""
-		plan.Known = KnownFindings{shippedFindings}
+		plan.Known = plans.KnownFindings{shippedFindings}
 		resolved := mustResolve(t, plan)
 		if err := resolved.validateKnown(); err != nil {
 			t.Errorf("%s: %v", system, err)
@@ -39,7 +40,7 @@ func TestAnEntryForAFormerLineOfTheNodeGetsTheCauseOfItsBug(t *testing.T) {
 	} {
 		plan := DefaultPlan()
 		plan.System = "hashicorp-raft"
-		plan.Known = KnownFindings{"{kind: any, log: '" + log + "'}"}
+		plan.Known = plans.KnownFindings{"{kind: any, log: '" + log + "'}"}
 		if got := mustResolve(t, plan).knownFindings(); got[0].Log != log || !slices.Equal(got.Causes(), want) {
 			t.Errorf("%s gives %v", log, got)
 		}
@@ -48,7 +49,7 @@ func TestAnEntryForAFormerLineOfTheNodeGetsTheCauseOfItsBug(t *testing.T) {
 
 func TestASearchDrawsTheHabitsThatThePlanLeavesOpen(t *testing.T) {
 	drawn := func(plan Plan) string {
-		space, err := plan.Space()
+		space, err := Space(&plan)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,9 +87,9 @@ func TestAnEntryWithAnEmptyConditionIsRefusedButAStoredRunOpens(t *testing.T) {
 			plan := DefaultPlan()
 			switch place {
 			case "list":
-				plan.Known = KnownFindings{path}
+				plan.Known = plans.KnownFindings{path}
 			case "plan":
-				plan, err = LoadPlan(path)
+				plan, err = plans.Load(path)
 			case "system":
 				plan.System = "command"
 				plan.SystemFile = path
@@ -96,7 +97,7 @@ func TestAnEntryWithAnEmptyConditionIsRefusedButAStoredRunOpens(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			err = plan.Validate()
+			err = Validate(&plan)
 			if (err != nil) != isEmpty || isEmpty && !strings.Contains(err.Error(), "is empty: remove that key") {
 				t.Errorf("%s in a %s: %v", condition, place, err)
 			}

@@ -36,15 +36,6 @@ func (p *resolvedPlan) validateLoad() error {
 	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
 }
 
-// pace returns the rate and the load profile of the plan.
-func (p *Plan) pace() load.Pace {
-	return load.Pace{
-		Seed: p.Seed, Rate: p.Rate, Profile: p.Load, TimeLimit: p.TimeLimit, Idle: p.Idle, Overtime: p.Overtime,
-	}
-}
-
-func (p *Plan) paced(of workloads.Generator) workloads.Generator { return p.pace().Of(of) }
-
 // canDelete reports whether the clients of the system delete keys.
 func (p *resolvedPlan) canDelete() bool {
 	client, err := p.client()
@@ -54,6 +45,10 @@ func (p *resolvedPlan) canDelete() bool {
 // hasRegisters reports whether the workload is one of the register workloads.
 func (p *resolvedPlan) hasRegisters() bool {
 	workload, _ := p.makeWorkload() // Validate reports an error
+	return isOfRegisters(workload)
+}
+
+func isOfRegisters(workload workloads.Workload) bool {
 	_, is := workload.(*register.Workload)
 	return is
 }

@@ -19,17 +19,17 @@ func TestOnlyItsSettingsGiveAMaelstromProgramAbilities(t *testing.T) {
 		plan.System = "maelstrom"
 		plan.NodeBinary = os.Args[0]
 		plan.Settings = strings.Fields(settings)
-		if err := plan.Validate(); (err == nil) != want.isValid {
+		if err := Validate(&plan); (err == nil) != want.isValid {
 			t.Fatalf("%s: %v", settings, err)
 		}
 		if !want.isValid {
 			continue
 		}
-		resolved, _ := plan.resolve()
-		if resolved.claimsDurability() != want.isDurable || plan.declares(hasStatus) != want.hasStatus {
-			t.Errorf("%s: durable %t, status %t", settings, resolved.claimsDurability(), plan.declares(hasStatus))
+		resolved, _ := resolve(plan)
+		if resolved.claimsDurability() != want.isDurable || declares(&plan, hasStatus) != want.hasStatus {
+			t.Errorf("%s: durable %t, status %t", settings, resolved.claimsDurability(), declares(&plan, hasStatus))
 		}
-		if space, err := plan.Space(); err != nil || len(space.Settings) > 0 {
+		if space, err := Space(&plan); err != nil || len(space.Settings) > 0 {
 			t.Errorf("%s: a search draws %v: %v", settings, space.Settings, err)
 		}
 	}

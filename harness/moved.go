@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
@@ -65,9 +66,9 @@ func relocateCopy(spec *command.Spec, run string) {
 
 // Relocate adapts the saved plan of a run to the present checkout. It replaces the paths of a working copy, of programs
 // and of the results if they do not exist on this machine. It does nothing if the directory has no run.
-func (p *Plan) Relocate(run Directory) {
+func Relocate(p *Plan, run Directory) {
 	facts, factsErr := rundir.LoadFacts(run)
-	saved, planErr := LoadPlan(run.Plan())
+	saved, planErr := plans.Load(run.Plan())
 	if factsErr != nil || planErr != nil {
 		return
 	}

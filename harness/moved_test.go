@@ -53,9 +53,9 @@ func TestACopiedRunUsesThePresentCheckoutOnlyIfItsOwnIsGone(t *testing.T) {
 		t.Chdir(second)
 		plan.SystemFile = run.System()
 		dir := mustResolve(t, plan).system.file.Directory
-		warns := strings.Contains(fmt.Sprint(plan.Warnings()), "--system FILE")
+		warns := strings.Contains(fmt.Sprint(Warnings(&plan)), "--system FILE")
 		if (dir == filepath.Join(second, "deploy")) != c.moves || warns != (c.isGone && !c.moves) {
-			t.Errorf("%s: %s, with the warnings %q", name, dir, plan.Warnings())
+			t.Errorf("%s: %s, with the warnings %q", name, dir, Warnings(&plan))
 		}
 	}
 }
@@ -68,12 +68,12 @@ func TestACopiedRunFindsItsWorkingCopyAndKeepsThePathsOfTheUser(t *testing.T) {
 	plan.Runs = filepath.Join(gone, "results")
 	run := Directory(t.TempDir())
 	facts := rundir.Facts{WorkingCopy: &workcopy.State{Directory: plan.SystemVersion, Checkout: gone}}
-	if err := errors.Join(plan.Save(run.Plan()), facts.Save(run)); err != nil {
+	if err := errors.Join(SavePlan(&plan, run.Plan()), facts.Save(run)); err != nil {
 		t.Fatal(err)
 	}
 	t.Chdir(filepath.Join(present, "bin"))
 	plan.UpgradeTo = plan.NodeBinary
-	plan.Relocate(run)
+	Relocate(&plan, run)
 	got := []string{plan.SystemVersion, plan.NodeBinary, plan.UpgradeTo, plan.Runs}
 	want := []string{filepath.Join(present, "lib"), filepath.Join(present, "bin/node"), filepath.Join(gone, "bin/node"), "runs"}
 	if !slices.Equal(got, want) {

@@ -29,7 +29,7 @@ func TestTheOvertimeLastsOnlyUntilAWriteSucceeds(t *testing.T) {
 		if lasted < limit-time.Second || (lasted < limit+overtime/2) != serves {
 			t.Errorf("without %s the run took %s", target, lasted)
 		}
-		if plan.Overtime = 0; plan.Validate() == nil {
+		if plan.Overtime = 0; Validate(&plan) == nil {
 			t.Error("a step may last beyond the end of the clients")
 		}
 	}

@@ -119,7 +119,7 @@ func installCommand(version string) string {
 
 // recordCommit records the commit of a system file's directory, unless the job of CI has named one.
 func (r *run) recordCommit() {
-	if r.plan.hasSystemFile() && r.Facts().Job.Commit == "" {
+	if r.plan.HasSystemFile() && r.Facts().Job.Commit == "" {
 		commit := r.plan.systemCommit(r.options.Installed)
 		r.Update(func(f *rundir.Facts) { f.Job.Commit = commit })
 	}

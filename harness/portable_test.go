@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -13,7 +14,7 @@ import (
 func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: mustResolve(t, DefaultPlan())}
 	r.plan.Runs, r.plan.NodeBinary, r.plan.UpgradeTo, r.plan.Seed = "/ci/runs", "/ci/bin/node", "v2", 7
-	if err := errors.Join(r.plan.Save(r.Dir.Plan()), files.WriteFile(r.Dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
+	if err := errors.Join(SavePlan(&r.plan.Plan, r.Dir.Plan()), files.WriteFile(r.Dir.System(), []byte("name: mine\ndirectory: /ci\n"))); err != nil {
 		t.Fatal(err)
 	}
 	var report reports.Run
@@ -29,7 +30,7 @@ func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 	if err := errors.Join(files.WriteFile(r.Dir.Plan(), []byte(report.Inputs[0].Value)), files.WriteFile(r.Dir.Schedule(), nil)); err != nil {
 		t.Fatal(err)
 	}
-	if plan, err := LoadPlan(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
+	if plan, err := plans.Load(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
 		t.Errorf("%+v: %v", plan, err)
 	}
 	if r.addInputs(&report); !strings.HasSuffix(report.Elsewhere, " --schedule schedule.yaml") {
@@ -51,7 +52,7 @@ func TestOnlyAVersionWithoutChangesCanBeInstalled(t *testing.T) {
 
 func TestOnlyThePlanInTheReportOfAFailureSaysThatItHasFailed(t *testing.T) {
 	r := &recorded{Run: &rundir.Run{Dir: Directory(t.TempDir())}, plan: mustResolve(t, DefaultPlan())}
-	if err := r.plan.Save(r.Dir.Plan()); err != nil {
+	if err := SavePlan(&r.plan.Plan, r.Dir.Plan()); err != nil {
 		t.Fatal(err)
 	}
 	for status, want := range map[Status]bool{StatusInvalid: true, StatusValid: false} {

@@ -17,9 +17,6 @@ const (
 	// smallEntrySize is what a key with an integer counts for.
 	smallEntrySize = 32
 
-	// A correct node replays or receives at least this much in a second, even beside other nodes on a small machine.
-	recoveredBytes = 4 << 20
-	recoveredKeys  = 2000
 	// loadFactor is the time for all writes, as a multiple of the limit for a node to start with them.
 	loadFactor = 5
 )
@@ -30,7 +27,7 @@ func (p *resolvedPlan) preload() probe.Preload {
 	if p.Preload == 0 || size == 0 {
 		return probe.Preload{}
 	}
-	preload := probe.Preload{Keys: (int64(p.Preload) + size - 1) / size, Limit: loadFactor * p.ReadyLimit}
+	preload := probe.Preload{Keys: p.PreloadKeys(size), Limit: loadFactor * p.ReadyLimit}
 	if size > smallEntrySize {
 		preload.ValueSize = int(size)
 	}
@@ -60,21 +57,9 @@ func (p *resolvedPlan) validatePreload() error {
 	return nil
 }
 
-// PreloadAllowance returns the time that the preload of a valid plan may add to the start or the recovery of a node.
-func (p *Plan) PreloadAllowance() time.Duration {
-	if p.Preload == 0 {
-		return 0
-	}
-	resolved, err := p.resolve()
-	if err != nil {
-		return 0
-	}
-	return time.Duration(int64(p.Preload)/recoveredBytes+resolved.preload().Keys/recoveredKeys) * time.Second
-}
-
 // allowForPreload raises the limits that still have their defaults, which are meant for a cluster with little data.
 func (p *resolvedPlan) allowForPreload() {
-	allowance := p.PreloadAllowance()
+	allowance := p.PreloadAllowance(p.preloadEntrySize())
 	if allowance == 0 {
 		return
 	}

@@ -11,7 +11,7 @@ func TestAPreloadRaisesOnlyTheDefaultLimitsAndOnlyOnce(t *testing.T) {
 	plan.Preload = 40 << 20
 	plan.ReadyLimit = 7 * time.Second
 	for range 2 { // the second time is the rerun of a saved plan
-		p, err := plan.resolve()
+		p, err := resolve(plan)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -29,7 +29,7 @@ func TestASystemWithOnlyIntegersTakesASmallerPreload(t *testing.T) {
 		plan := DefaultPlan()
 		plan.System = system
 		plan.Preload = 500 << 20
-		if err := plan.Validate(); (err == nil) != isValid {
+		if err := Validate(&plan); (err == nil) != isValid {
 			t.Errorf("%s: %v", system, err)
 		}
 	}

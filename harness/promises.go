@@ -35,7 +35,7 @@ func (p *resolvedPlan) override(promises rundir.Promises) rundir.Promises {
 	promises.Consistency = p.model()
 	spec := p.system.file
 	limit := cmp.Or(p.ServeWithin, spec.ServeWithin)
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		promises.AnyQuorum = spec.AnyQuorum
 		promises.StableLeader = spec.StableLeader
 		promises.AppliedTerms = spec.Status != nil && spec.Status.AppliedTerm
@@ -60,7 +60,7 @@ const fewestManagedVoters = 3
 
 // declaredTraits returns how the Raft of the system behaves. Only a system file can leave open who changes the members.
 func (p *resolvedPlan) declaredTraits() traits.Declared {
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		return p.system.file.Traits
 	}
 	declared := traits.Declared{ManagesMembers: new(false)}

@@ -11,9 +11,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -24,7 +24,7 @@ type realTime struct{}
 
 func (realTime) validate(p *resolvedPlan) error {
 	// A plan in virtual time does not come here, but the error must list that value too.
-	return oneOf("cluster", p.Cluster, append(Clusters(), virtual.Cluster))
+	return oneOf("cluster", p.Cluster, append(Clusters(), plans.Virtual))
 }
 
 func (realTime) command(path string) string { return rundir.PlanCommand(path, false) }
@@ -92,11 +92,11 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 	plan := deploy.Plan{
 		Plan: r.phasesPlan(),
 		System: probe.System{
-			Workload: workload, Generator: p.paced(workload.NewGenerator(p.Seed, p.Concurrency)),
+			Workload: workload, Generator: p.Pace().Of(workload.NewGenerator(p.Seed, p.Concurrency)),
 			Groups: probe.GroupsOf(p.system.groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
-		Upgrades:   p.UpgradeTo != "", FinalUpgrade: p.finalUpgrade(),
+		Upgrades:   p.UpgradeTo != "", FinalUpgrade: p.FinalUpgrade(),
 		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
 			return p.makeRelease(ctx, release, installed)
 		},
@@ -109,7 +109,7 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)),
 		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports, Limits: r.limits,
 	}
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		plan.Spec = new(*p.system.file)
 	}
 	return plan, nil

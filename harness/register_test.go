@@ -23,7 +23,7 @@ func (counted) Check(_ context.Context, run *checkers.Run) checkers.Result {
 func TestRegisteredSystemsWorkloadsAndCheckersAreUsed(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System, plan.Workload = "mine", "my-clients"
-	if err := plan.Validate(); err == nil {
+	if err := Validate(&plan); err == nil {
 		t.Error("a system is accepted that is not registered")
 	}
 	defer func() {
@@ -41,7 +41,7 @@ func TestRegisteredSystemsWorkloadsAndCheckersAreUsed(t *testing.T) {
 		}
 		return counted{}
 	})
-	if err := plan.Validate(); err != nil {
+	if err := Validate(&plan); err != nil {
 		t.Error(err)
 	}
 	if all := registeredCheckers(&plan); len(all) != 1 || all[0].Name() != "counted" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
 	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
@@ -43,10 +44,10 @@ func TestASavedPlanNamesTheDefaultRelease(t *testing.T) {
 		plan := DefaultPlan()
 		plan.System, plan.SystemVersion, plan.NodeBinary = c.system, c.version, c.binary
 		path := filepath.Join(t.TempDir(), "plan.yaml")
-		if err := plan.Save(path); err != nil {
+		if err := SavePlan(&plan, path); err != nil {
 			t.Fatal(err)
 		}
-		loaded, err := LoadPlan(path)
+		loaded, err := plans.Load(path)
 		if err != nil || loaded.SystemVersion != c.want || plan.SystemVersion != c.version {
 			t.Errorf("%+v is saved with %q, and has become %q: %v", c, loaded.SystemVersion, plan.SystemVersion, err)
 		}
@@ -68,7 +69,7 @@ func TestOnlyASavedPlanWithoutAReleaseGetsTheFormerDefault(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if plan, err := LoadPlan(path); err != nil || plan.SystemVersion != want {
+		if plan, err := plans.Load(path); err != nil || plan.SystemVersion != want {
 			t.Errorf("%q has the release %q, want %q: %v", text, plan.SystemVersion, want, err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -40,16 +41,16 @@ type resolvedSystem struct {
 const maxGroups = 10_000
 
 // resolve finds the system of a plan, and reads its file.
-func (p Plan) resolve() (resolved *resolvedPlan, err error) {
+func resolve(p Plan) (resolved *resolvedPlan, err error) {
 	if p.Groups < 0 || p.Groups > maxGroups {
 		return nil, InvalidValue("groups", p.Groups,
 			fmt.Sprintf("1 to %d Raft groups, or 0 for the system's default", maxGroups))
 	}
-	p.LocateWorkingCopy("")
-	p.KeepSystemFile()
+	LocateWorkingCopy(&p, "")
+	KeepSystemFile(&p)
 	s := &resolvedSystem{System: systemsByName.get(p.System), title: p.System, file: new(command.Spec)}
 	if p.SystemFile != "" || p.System == plankey.SystemOfFile {
-		s.file, err = p.adaptSystemFile()
+		s.file, err = adaptSystemFile(&p)
 		if err != nil {
 			return nil, err
 		}
@@ -68,7 +69,7 @@ func (p Plan) resolve() (resolved *resolvedPlan, err error) {
 			return nil, err
 		}
 	}
-	s.known, err = p.ownKnown()
+	s.known, err = ownKnown(p)
 	if err != nil {
 		return nil, err
 	}
@@ -76,8 +77,6 @@ func (p Plan) resolve() (resolved *resolvedPlan, err error) {
 	s.promises = resolved.override(s.adapterPromises(&p))
 	return resolved, nil
 }
-
-func (p *Plan) hasSystemFile() bool { return p.SystemFile != "" }
 
 // client returns a client of the system without a connection.
 func (p *resolvedPlan) client() (systems.KV, error) { return p.system.Client(&p.Plan) }
@@ -92,7 +91,6 @@ func (p *resolvedPlan) systemName() string {
 
 // parsedFile is a parsed system file, before the values of a plan are applied to it.
 type parsedFile struct {
-	path string
 	spec *command.Spec
 	// err says why the file could not be read. The spec is then empty, and not nil.
 	err error
@@ -101,35 +99,43 @@ type parsedFile struct {
 }
 
 // KeepSystemFile reads the plan's system file unless the plan has it already, so that its copies need not read it
-// again. [Plan.Validate] reports an error.
-func (p *Plan) KeepSystemFile() { p.file = p.systemFile() }
-
-// systemFile returns the file that the plan has kept, or else reads it.
-func (p *Plan) systemFile() *parsedFile {
-	if p.file != nil && p.file.path == p.SystemFile {
-		return p.file
+// again. [Validate] reports an error.
+func KeepSystemFile(p *Plan) {
+	if file := systemFileOf(p); file != nil {
+		spec := file.spec
+		p.KeepFile(plans.File{
+			Path: p.SystemFile, Workload: spec.MainWorkload(), ReadyLimit: spec.ReadyLimit,
+			HasDurableReads: spec.Data != "" && len(spec.Client.Reads) > 0, Parsed: file,
+		})
 	}
-	if !p.hasSystemFile() {
+}
+
+// systemFileOf returns the file that the plan has kept, or else reads it.
+func systemFileOf(p *Plan) *parsedFile {
+	if kept, isKept := p.File().Parsed.(*parsedFile); isKept {
+		return kept
+	}
+	if !p.HasSystemFile() {
 		return nil
 	}
-	f := &parsedFile{path: p.SystemFile, spec: new(command.Spec)}
+	f := &parsedFile{spec: new(command.Spec)}
 	f.adoptSecrets = sync.OnceValue(func() error { return adoptSecretsOf(f.spec) })
-	spec, err := command.Load(f.path)
+	spec, err := command.Load(p.SystemFile)
 	if err != nil {
-		f.err = &UsageError{"system-file", f.path, err.Error()}
+		f.err = invalid("system-file", p.SystemFile, err.Error())
 		return f
 	}
-	relocateCopy(spec, filepath.Dir(f.path))
+	relocateCopy(spec, filepath.Dir(p.SystemFile))
 	f.spec = spec
 	return f
 }
 
 // adaptSystemFile returns a copy of the system file with the groups and the settings of the plan, which it tries with
 // the plan's nodes.
-func (p *Plan) adaptSystemFile() (spec *command.Spec, err error) {
-	file := p.systemFile()
+func adaptSystemFile(p *Plan) (spec *command.Spec, err error) {
+	file := systemFileOf(p)
 	if file == nil {
-		return nil, &UsageError{"system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)"}
+		return nil, invalid("system-file", "", "want a YAML file that describes the system (docs/your-own-raft.md)")
 	}
 	if file.err != nil {
 		return nil, file.err
@@ -138,22 +144,22 @@ func (p *Plan) adaptSystemFile() (spec *command.Spec, err error) {
 	if p.Groups > 0 && p.Groups <= spec.MaxGroups { // validateGroups rejects any other number
 		spec, err = spec.WithGroups(p.Groups)
 		if err != nil {
-			return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d groups: %v", p.Groups, err)}
+			return nil, invalid("system-file", p.SystemFile, fmt.Sprintf("with %d groups: %v", p.Groups, err))
 		}
 	}
 	if err := spec.Set(p.Settings); err != nil {
-		return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
+		return nil, invalid("settings", strings.Join(p.Settings, ","), err.Error())
 	}
 	if err := spec.Try(p.Nodes); err != nil {
-		return nil, &UsageError{"system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err)}
+		return nil, invalid("system-file", p.SystemFile, fmt.Sprintf("with %d nodes: %v", p.Nodes, err))
 	}
 	return spec, nil
 }
 
 // fileDefaults returns the system file as the source of a plan's defaults, which are needed before the plan is complete
-// enough to be resolved. A file that cannot be read changes no default, and [Plan.Validate] reports it.
-func (p *Plan) fileDefaults() *command.Spec {
-	if file := p.systemFile(); file != nil {
+// enough to be resolved. A file that cannot be read changes no default, and [Validate] reports it.
+func fileDefaults(p *Plan) *command.Spec {
+	if file := systemFileOf(p); file != nil {
 		return file.spec
 	}
 	return new(command.Spec)

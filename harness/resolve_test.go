@@ -8,11 +8,12 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/subject"
 )
 
 func mustResolve(t *testing.T, plan Plan) *resolvedPlan {
 	t.Helper()
-	resolved, err := plan.resolve()
+	resolved, err := resolve(plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,10 +29,10 @@ func TestADamagedSystemFileIsNotTakenForAMissingOne(t *testing.T) {
 	if err := os.WriteFile(plan.System, []byte("name: [\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	plan.ResolveSystem("")
-	_, spaceErr := plan.Space()
-	_, fitErr := plan.Fit(nil)
-	for _, err := range []error{plan.Validate(), spaceErr, fitErr, plan.CheckFaults(nil, nil)} {
+	ResolveSystem(&plan, "")
+	_, spaceErr := Space(&plan)
+	_, fitErr := FitOf(&plan, nil)
+	for _, err := range []error{Validate(&plan), spaceErr, fitErr} {
 		if err == nil || !strings.Contains(err.Error(), "mine.yaml") {
 			t.Errorf("got %v, want an error about the file", err)
 		}
@@ -50,19 +51,19 @@ func TestAPlanKeepsTheSystemFileThatItHasRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	kept := unread
-	kept.KeepSystemFile()
+	KeepSystemFile(&kept)
 	if err := os.WriteFile(unread.SystemFile, []byte("name: [\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	drawn, _ := kept.Draw(7, explore.System{Workloads: []string{"register"}}, nil)
-	if _, err := drawn.resolve(); err != nil {
+	drawn, _ := new(subject.Subject).Draw(kept, 7, explore.System{Workloads: []string{"register"}}, nil)
+	if _, err := resolve(drawn); err != nil {
 		t.Errorf("a drawn test has read the file again: %v", err)
 	}
-	if _, err := unread.resolve(); err == nil {
+	if _, err := resolve(unread); err == nil {
 		t.Error("a plan that has not read the file does not see its present text")
 	}
 	kept.SystemFile += ".missing"
-	if _, err := kept.resolve(); err == nil {
+	if _, err := resolve(kept); err == nil {
 		t.Error("a plan that names another file uses the one that it has kept")
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -23,7 +24,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -81,11 +81,11 @@ type runner interface {
 	execute(ctx context.Context, r *run, planned nemesis.Schedule) error
 }
 
-func (p *Plan) runner() runner {
+func runnerOf(p *Plan) runner {
 	switch {
-	case p.Cluster != virtual.Cluster:
+	case p.Cluster != plans.Virtual:
 		return realTime{}
-	case p.NeedsSupervisor():
+	case NeedsSupervisor(p):
 		return supervisedTime{}
 	}
 	return virtualTime{}
@@ -115,7 +115,7 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err 
 }
 
 func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) {
-	plan, err := given.resolveToRun()
+	plan, err := resolveToRun(&given)
 	if err != nil {
 		return RunResult{}, err
 	}
@@ -145,7 +145,7 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 		ctx = announce.To(ctx, func(line string) { r.progress.Say("%s", line) })
 	}
 	defer r.interruption.Watch(ctx)()
-	err = plan.runner().execute(ctx, r, planned)
+	err = runnerOf(&plan.Plan).execute(ctx, r, planned)
 	if err := r.explainFailedStart(ctx); err != nil {
 		r.discard()
 		return RunResult{}, err
@@ -232,7 +232,7 @@ func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
 		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
 		limits:   plan.startRecord().Limits(),
 	}
-	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, rundir.TakeID(now), now, plan.nodeNames()), r.progress.Say)
+	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, rundir.TakeID(now), now, plan.NodeNames()), r.progress.Say)
 	r.release, err = rundir.Lock(dir)
 	if err != nil {
 		r.Note("checker clean would take this run for a dead one and remove its nodes: %v", err)
@@ -250,7 +250,7 @@ func (r *run) saveInputs() (err error) {
 	if saved.Schedule != "" || r.options.Faults != nil {
 		saved.Schedule = filepath.Base(r.Dir.Schedule()) // the copy in the run directory
 	}
-	if saved.hasSystemFile() {
+	if saved.HasSystemFile() {
 		if r.limits.CreatesData { // a repetition then needs no trials
 			saved.system = new(*saved.system)
 			saved.system.file = new(*saved.system.file)
@@ -260,7 +260,7 @@ func (r *run) saveInputs() (err error) {
 			return err
 		}
 	}
-	if err := saved.Save(r.Dir.Plan()); err != nil {
+	if err := SavePlan(&saved.Plan, r.Dir.Plan()); err != nil {
 		return err
 	}
 	r.announceReferences()
@@ -272,7 +272,7 @@ func (r *run) saveInputs() (err error) {
 	if err := facts.Save(r.Dir); err != nil {
 		return err
 	}
-	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.digest(r.plan.system.title))); err != nil {
+	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.Digest(r.plan.system.title))); err != nil {
 		return err
 	}
 	r.Recorder, err = histories.Create(r.Dir.History(), histories.Header{Run: r.ID})
@@ -339,7 +339,7 @@ func (r *run) phasesPlan() probe.Plan {
 	p := r.plan
 	promises := p.system.promises
 	plan := probe.Plan{
-		Nodes: p.nodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.pace().End(),
+		Nodes: p.NodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.Pace().End(),
 		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
 		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.declaredTraits(),
 		OwnNodes: p.system.isReference || p.system.isLibrary, IgnoreIndexes: p.IgnoreIndexes,

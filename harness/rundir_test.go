@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -31,13 +32,13 @@ func TestPlansOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 	}
 	for _, path := range paths {
 		old := keysOf(t, path)
-		plan, err := LoadPlan(path)
+		plan, err := plans.Load(path)
 		if err != nil {
 			t.Errorf("%s: %v", path, err)
 			continue
 		}
 		saved := filepath.Join(t.TempDir(), "plan.yaml")
-		if err := plan.Save(saved); err != nil {
+		if err := SavePlan(&plan, saved); err != nil {
 			t.Fatal(err)
 		}
 		now := keysOf(t, saved)
@@ -194,7 +195,7 @@ func TestRunsWithoutADigestAreListed(t *testing.T) {
 	plan := DefaultPlan()
 	plan.Name, plan.Seed = "old", 7
 	facts := rundir.Facts{ID: "x", Started: time.Now().UTC(), Nodes: []string{"n1", "n2", "n3"}}
-	if err := errors.Join(plan.Save(dir.Plan()), facts.Save(dir)); err != nil {
+	if err := errors.Join(SavePlan(&plan, dir.Plan()), facts.Save(dir)); err != nil {
 		t.Fatal(err)
 	}
 	digest, err := LoadDigest(dir)

@@ -9,9 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -23,12 +23,12 @@ func (p *resolvedPlan) faults() (nemesis.Schedule, error) {
 	if p.Schedule != "" {
 		loaded, err := schedule.Load(p.Schedule)
 		if err != nil {
-			return loaded, &UsageError{"schedule", p.Schedule, err.Error()}
+			return loaded, invalid("schedule", p.Schedule, err.Error())
 		}
 		asked = loaded
 	} else if !p.Faultless() {
 		asked.Random = []schedule.RandomSteps{
-			{From: p.randomFaults(), Interval: p.NemesisInterval, Overlap: p.NemesisOverlap, Swarm: p.Swarm},
+			{From: p.RandomFaults(), Interval: p.NemesisInterval, Overlap: p.NemesisOverlap, Swarm: p.Swarm},
 		}
 	}
 	planned, err := p.completeFaults(asked)
@@ -36,9 +36,9 @@ func (p *resolvedPlan) faults() (nemesis.Schedule, error) {
 	case err == nil:
 		return planned, nil
 	case p.Schedule == "":
-		return planned, &UsageError{"nemesis", strings.Join(p.Nemesis, ","), err.Error()}
+		return planned, invalid("nemesis", strings.Join(p.Nemesis, ","), err.Error())
 	}
-	return planned, &UsageError{"schedule", p.Schedule, err.Error()}
+	return planned, invalid("schedule", p.Schedule, err.Error())
 }
 
 // givenFaults is like faults, for a schedule that replaces those of the plan.
@@ -67,20 +67,20 @@ func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedul
 	if err != nil {
 		return planned, err
 	}
-	if err := planned.Validate(p.nodeNames(), p.pace().End()); err != nil {
+	if err := planned.Validate(p.NodeNames(), p.Pace().End()); err != nil {
 		return planned, err
 	}
 	return planned, p.checkStepGroups(planned)
 }
 
 // checkTriggers rejects a step that waits for what only the simulator of Go programs has.
-func (p *Plan) checkTriggers(planned nemesis.Schedule) error {
-	if step := planned.NeedingTrace(); step > 0 && !p.isSimulatedProgram() {
-		return &UsageError{
+func (p *resolvedPlan) checkTriggers(planned nemesis.Schedule) error {
+	if step := planned.NeedingTrace(); step > 0 && !isSimulatedProgram(&p.Plan) {
+		return invalid(
 			"schedule", p.Schedule,
 			fmt.Sprintf("step %d waits for an event of a trace, which only a Go program in virtual time has: wait for a log "+
 				"or a state", step),
-		}
+		)
 	}
 	return nil
 }
@@ -123,48 +123,9 @@ func skippedFaults(planned nemesis.Schedule, survey schedule.Survey) string {
 	return strings.Join(names, ", ") + "; checker doctor gives the reasons"
 }
 
-// RequireFaults makes a run demand each entry of Nemesis that is not in OptionalFaults, also if these are the default
-// faults.
-func (p *Plan) RequireFaults() {
-	if p.hasDefaultFaults() && len(p.OptionalFaults) == 0 {
-		p.OptionalFaults = []string{"none"}
-	}
-}
-
-func (p *Plan) hasDefaultFaults() bool {
-	return p.Schedule == "" && slices.Equal(p.Nemesis, DefaultPlan().Nemesis)
-}
-
-// circumstances returns what the random steps of the plan depend on, if works says which steps are possible.
-func (p *Plan) circumstances(works func(schedule.Fault, schedule.Params) bool) schedule.Circumstances {
-	c := schedule.Circumstances{
-		Nodes: p.nodeNames(), TimeLimit: p.TimeLimit, Works: works, Optional: p.OptionalFaults, Stagger: p.Stagger,
-	}
-	if p.hasDefaultFaults() && len(p.OptionalFaults) == 0 {
-		c.Optional = p.Nemesis
-	}
-	return c
-}
-
-// CheckFaults returns a [*schedule.Refusal] if the plan names a fault of which works accepts no step. The survey has
-// the reasons.
-func (p *Plan) CheckFaults(works func(schedule.Fault, schedule.Params) bool, survey schedule.Survey) error {
-	resolved, err := p.resolve()
-	if err != nil {
-		return err
-	}
-	planned, err := resolved.faults()
-	if err != nil {
-		return err
-	}
-	c := p.circumstances(works)
-	c.Survey = survey
-	return planned.CheckNamed(c)
-}
-
 // expandOn replaces the random parts of a schedule with steps that the surveyed cluster supports.
-func (p *Plan) expandOn(survey schedule.Survey, planned nemesis.Schedule) (nemesis.Schedule, error) {
-	c := p.circumstances(func(fault schedule.Fault, params schedule.Params) bool {
+func (p *resolvedPlan) expandOn(survey schedule.Survey, planned nemesis.Schedule) (nemesis.Schedule, error) {
+	c := p.Circumstances(func(fault schedule.Fault, params schedule.Params) bool {
 		return survey.Works(fault, params) && (p.UpgradeTo != "" || !fault.About().Upgrades())
 	})
 	c.Survey = survey
@@ -207,12 +168,12 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 	if err != nil {
 		return complete, err
 	}
-	switch isFinal := r.plan.finalUpgrade() != ""; {
-	case isFinal && complete.Uses(deploy.UpgradeFault):
+	switch isFinal := r.plan.FinalUpgrade() != ""; {
+	case isFinal && complete.Uses(plans.UpgradeFault):
 		r.Note("the answers are not compared across the upgrade, because it is a fault of the schedule; without that " +
 			"fault, --upgrade-to upgrades the nodes when the clients have stopped")
-	case !isFinal && r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(deploy.UpgradeFault):
-		r.Note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, deploy.UpgradeFault)
+	case !isFinal && r.plan.UpgradeTo != "" && !r.plan.Faultless() && !complete.Uses(plans.UpgradeFault):
+		r.Note("no node is upgraded to %s: the schedule has no step of the fault %s", r.plan.UpgradeTo, plans.UpgradeFault)
 	}
 	r.Update(func(f *rundir.Facts) { f.Planned = len(complete.Steps) })
 	facts := r.Facts() // for checker check, if this process is killed
@@ -226,7 +187,7 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 }
 
 // needsProbes reports whether the agents must reach each other, to verify the faults of the network.
-func (p *Plan) needsProbes(planned nemesis.Schedule) bool {
+func (p *resolvedPlan) needsProbes(planned nemesis.Schedule) bool {
 	if slices.Contains(p.ProbeFaults, faultspec.ProbePartition) {
 		return true
 	}

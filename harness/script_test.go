@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -19,7 +20,7 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 	plan.Nodes = rule.Sizes()[0]
 	plan.Seed = seed
 	plan.TimeLimit = 2 * time.Minute
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
 	if rule.Snapshots {
 		plan.Settings = []string{"snapshot-entries=8", "keep-entries=3"}
 	}

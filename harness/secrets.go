@@ -43,10 +43,10 @@ func (p *resolvedPlan) resolveSecrets() error {
 	if len(missing) > 0 {
 		return &UsageError{Reason: strings.Join(missing, "; ")}
 	}
-	if err := p.ReferToSecrets(); err != nil {
+	if err := ReferToSecrets(&p.Plan); err != nil {
 		return &UsageError{Reason: err.Error()}
 	}
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		secrets.Preserve(secrets.ReaderOf(spec.Expected))
 	} else if secrets.InUse() {
 		if isDocumented := p.documentedErrors(); isDocumented != nil {
@@ -59,9 +59,9 @@ func (p *resolvedPlan) resolveSecrets() error {
 // ReferToSecrets replaces the obvious secrets that the plan has in clear text by references such as
 // secret(env:DB_PASSWORD), as a run does before it saves its plan. From then on this process and its children know the
 // values of these references, and of those that a run saves in its copy of the system file.
-func (p *Plan) ReferToSecrets() error {
+func ReferToSecrets(p *Plan) error {
 	mask.LearnEnvironment()
-	if file := p.systemFile(); file != nil {
+	if file := systemFileOf(p); file != nil {
 		if err := file.adoptSecrets(); err != nil {
 			return fmt.Errorf("%s: %w", p.SystemFile, err)
 		}

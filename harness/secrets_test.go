@@ -37,7 +37,7 @@ func TestExecutableTextLosesItsSecretsButAProgramStaysWhole(t *testing.T) {
 
 func TestAnObviousSecretInASettingIsMaskedWhereverItAppears(t *testing.T) {
 	plan := Plan{Settings: []string{"password=value-of-a-secret-setting", "mode=value-of-an-ordinary-setting"}}
-	if err := plan.ReferToSecrets(); err != nil || plan.Settings[0] != "password=secret(env:PASSWORD)" {
+	if err := ReferToSecrets(&plan); err != nil || plan.Settings[0] != "password=secret(env:PASSWORD)" {
 		t.Errorf("the settings are %q: %v", plan.Settings, err)
 	}
 	masked := mask.Text("the node printed value-of-a-secret-setting and value-of-an-ordinary-setting")

@@ -48,7 +48,7 @@ func TestAWrongTimeLimitOfAQuorumIsRejected(t *testing.T) {
 	for _, limit := range []string{"5", "0s", "-3s", "2h", "off"} {
 		p := DefaultPlan()
 		p.ServeWithin = limit
-		if err := p.Validate(); err == nil || !strings.Contains(err.Error(), "want a duration up to 1h, such as 10s, or none") {
+		if err := Validate(&p); err == nil || !strings.Contains(err.Error(), "want a duration up to 1h, such as 10s, or none") {
 			t.Errorf("%s: %v", limit, err)
 		}
 	}

@@ -26,11 +26,11 @@ var referenceSettings = map[string][]string{
 }
 
 func varyReference(p *Plan) (map[string][]string, error) {
-	return p.withoutArguments(referenceSettings), nil
+	return withoutArguments(p, referenceSettings), nil
 }
 
 // withoutArguments returns settings that are flags, without those that the user passes to the nodes.
-func (p *Plan) withoutArguments(settings map[string][]string) map[string][]string {
+func withoutArguments(p *Plan, settings map[string][]string) map[string][]string {
 	left := maps.Clone(settings)
 	for _, argument := range p.NodeArgs {
 		name, _, _ := strings.Cut(strings.TrimLeft(argument, "-"), "=")
@@ -39,8 +39,8 @@ func (p *Plan) withoutArguments(settings map[string][]string) map[string][]strin
 	return left
 }
 
-// flags returns the arguments of nodes whose settings are flags.
-func (p *Plan) flags() []string {
+// flagsOf returns the arguments of nodes whose settings are flags.
+func flagsOf(p *Plan) []string {
 	return append(lists.Map(p.Settings, func(setting string) string { return "--" + setting }), p.NodeArgs...)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
@@ -21,7 +22,7 @@ func virtualPlan(t *testing.T, workload string) Plan {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)
 	plan := DefaultPlan()
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
 	plan.Seed, plan.Workload, plan.Rate, plan.TimeLimit, plan.Runs = 1, workload, 50, 10*time.Second, t.TempDir()
 	return plan
 }
@@ -58,7 +59,7 @@ func TestTheScheduleOfASimulationIsInItsDirectory(t *testing.T) {
 	plan := virtualPlan(t, "register")
 	plan.Schedule = scheduleFile(t, "{at: 1s, duration: 1s, fault: pause, target: n1}")
 	_, dir := simulate(t, plan)
-	saved, err := LoadPlan(dir.Plan())
+	saved, err := plans.Load(dir.Plan())
 	if err != nil || saved.Schedule != filepath.Base(dir.Schedule()) {
 		t.Errorf("the plan names %q, %v", saved.Schedule, err)
 	}
@@ -68,7 +69,7 @@ func TestAScheduleOfRealProcessesCannotWaitForATrace(t *testing.T) {
 	plan := DefaultPlan()
 	plan.Runs = t.TempDir()
 	plan.Schedule = scheduleFile(t, "{duration: 1s, fault: pause, target: origin, when: {trace: Leader}}")
-	if err := plan.Validate(); err != nil {
+	if err := Validate(&plan); err != nil {
 		t.Error(err)
 	}
 	if _, _, err := Run(t.Context(), plan, io.Discard, false); err == nil || !strings.Contains(err.Error(), "event of a trace") {
@@ -93,15 +94,12 @@ func TestDrawnPlansAreValidAndKeepWhatIsSet(t *testing.T) {
 		if system == "raftnode" {
 			plan.NodeArgs, plan.Settings = []string{"--tick=7ms"}, []string{"keep-entries=9"}
 		}
-		space, err := plan.Space()
-		if err != nil {
-			t.Fatal(err)
-		}
+		s := subjectOf(t, plan)
 		for seed := range uint64(10) {
-			drawn, _ := plan.Draw(seed+1, space, plankey.Set{plankey.Concurrency: true, plankey.Idle: true})
+			drawn, _ := s.Draw(plan, seed+1, s.System, plankey.Set{plankey.Concurrency: true, plankey.Idle: true})
 			drawn.Nemesis = []string{"none"}
 			settings := strings.Join(drawn.Settings, " ")
-			if err := drawn.Validate(); err != nil || drawn.Concurrency != 3 || drawn.Idle != 0 || settings == "" ||
+			if err := Validate(&drawn); err != nil || drawn.Concurrency != 3 || drawn.Idle != 0 || settings == "" ||
 				system == "raftnode" && (strings.Contains(settings, "tick=") || strings.Count(settings, "keep-entries") != 1) {
 				t.Errorf("%+v: %v", drawn, err)
 			}
@@ -112,8 +110,8 @@ func TestDrawnPlansAreValidAndKeepWhatIsSet(t *testing.T) {
 func TestAValueMustFitItsSystem(t *testing.T) {
 	for size, fits := range map[Bytes]bool{64 << 10: true, 64<<10 + 1: false} {
 		plan := DefaultPlan()
-		if plan.ValueSize = size; (plan.Validate() == nil) != fits {
-			t.Errorf("%s: %v", size, plan.Validate())
+		if plan.ValueSize = size; (Validate(&plan) == nil) != fits {
+			t.Errorf("%s: %v", size, Validate(&plan))
 		}
 	}
 }

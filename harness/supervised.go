@@ -24,12 +24,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/lockstep"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -42,17 +42,21 @@ type supervisedTime struct{}
 
 // NeedsSupervisor reports whether the plan's system is no Go program whose source Capsize knows. In virtual time it
 // then runs under a supervisor, which is far slower than the simulator of Go programs, and needs ptrace.
-func (p *Plan) NeedsSupervisor() bool {
-	if p.hasSystemFile() {
-		return p.fileDefaults().Package == ""
+func NeedsSupervisor(p *Plan) bool {
+	if p.HasSystemFile() {
+		return fileDefaults(p).Package == ""
 	}
-	return !p.HasGoSource() || p.NodeBinary != ""
+	return !HasGoSource(p) || p.NodeBinary != ""
 }
 
-func (p *Plan) isSupervised() bool { return p.Cluster == virtual.Cluster && p.NeedsSupervisor() }
+func isSupervised(p *Plan) bool {
+	return p.Cluster == plans.Virtual && NeedsSupervisor(p)
+}
 
 // isSimulatedProgram reports whether the plan runs in the simulator of Go programs.
-func (p *Plan) isSimulatedProgram() bool { return p.Cluster == virtual.Cluster && !p.NeedsSupervisor() }
+func isSimulatedProgram(p *Plan) bool {
+	return p.Cluster == plans.Virtual && !NeedsSupervisor(p)
+}
 
 func (supervisedTime) command(path string) string { return rundir.PlanCommand(path, true) }
 
@@ -291,7 +295,7 @@ func (p *resolvedPlan) supervisedJob(task supervisedTask, complete nemesis.Sched
 	j.Files[taskName], errs[0] = json.Marshal(task)
 	j.Files[planName], errs[1] = yaml.Marshal(p.supervisedPlan())
 	j.Files[scheduleName], errs[2] = complete.Marshal()
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		j.Files[systemName], errs[3] = p.supervisedSystemFile(createsData)
 	}
 	return j, errors.Join(errs[:]...)
@@ -319,7 +323,7 @@ func (p *resolvedPlan) supervisedSystemFile(createsData bool) ([]byte, error) {
 // supervisedPlan returns the plan of the copy.
 func (p *resolvedPlan) supervisedPlan() Plan {
 	usual := DefaultPlan()
-	plan := p.withRelease()
+	plan := withRelease(p.Plan)
 	plan.Name = "supervised"
 	plan.Runs = job.Root
 	plan.Cluster = "local"
@@ -335,7 +339,7 @@ func (p *resolvedPlan) supervisedPlan() Plan {
 	plan.OptionalFaults = nil
 	plan.OutageLimit = 0
 	plan.Schedule = filepath.Join(job.Root, scheduleName)
-	if plan.hasSystemFile() {
+	if plan.HasSystemFile() {
 		plan.SystemFile = filepath.Join(job.Root, systemName)
 	}
 	if plan.NodeBinary != "" && files.Exists(plan.NodeBinary) {

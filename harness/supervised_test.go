@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -31,13 +32,13 @@ func TestTheKeyPackageChoosesTheSimulator(t *testing.T) {
 		if err := os.WriteFile(plan.System, []byte(keys+rest), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		plan.ResolveSystem("")
+		ResolveSystem(&plan, "")
 		plan.Cluster = "virtual"
-		err := plan.Validate()
+		err := Validate(&plan)
 		if (err == nil) != (want.refusal == "") || err != nil && !strings.Contains(err.Error(), want.refusal) {
 			t.Errorf("with %q: got %v, want %q", keys, err, want.refusal)
 		}
-		if plan.NeedsSupervisor() != want.isSupervised {
+		if NeedsSupervisor(&plan) != want.isSupervised {
 			t.Errorf("with %q: NeedsSupervisor is not %t", keys, want.isSupervised)
 		}
 	}
@@ -46,13 +47,13 @@ func TestTheKeyPackageChoosesTheSimulator(t *testing.T) {
 func TestThePlanOfAReportNamesTheProgramsThatHaveChanged(t *testing.T) {
 	plan := DefaultPlan()
 	path := filepath.Join(t.TempDir(), "plan.yaml")
-	if err := plan.Save(path); err != nil {
+	if err := SavePlan(&plan, path); err != nil {
 		t.Fatal(err)
 	}
 	if err := rundir.AddChecksums(path, map[string]string{"bin/a b": "01", "c\nnodes: 0": "02"}); err != nil {
 		t.Fatal(err)
 	}
-	if loaded, err := LoadPlan(path); err != nil || loaded.Nodes != plan.Nodes {
+	if loaded, err := plans.Load(path); err != nil || loaded.Nodes != plan.Nodes {
 		t.Fatalf("the plan has %d nodes: %v", loaded.Nodes, err)
 	}
 	text, err := os.ReadFile(path)

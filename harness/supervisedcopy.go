@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -81,11 +82,11 @@ func performSupervisedTask() error {
 		return err
 	}
 	secrets.UseFiles(task.SecretFiles)
-	given, err := LoadPlan(filepath.Join(job.Root, planName))
+	given, err := plans.Load(filepath.Join(job.Root, planName))
 	if err != nil {
 		return err
 	}
-	plan, err := given.resolve()
+	plan, err := resolve(given)
 	if err != nil {
 		return err
 	}
@@ -132,7 +133,7 @@ func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supe
 		plan: plan, options: o, interruption: &probe.Interruption{Clock: clock.Goroutines{Origin: now}},
 		progress: &runProgress{line: progress.Line{Out: io.Discard}},
 	}
-	r.Active = rundir.NewActive(dir, rundir.Facts{ID: rundir.NewID(now), Started: now, Nodes: plan.nodeNames()},
+	r.Active = rundir.NewActive(dir, rundir.Facts{ID: rundir.NewID(now), Started: now, Nodes: plan.NodeNames()},
 		r.progress.Say)
 	if err := os.Remove(dir.History()); err != nil {
 		return err

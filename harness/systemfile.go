@@ -13,20 +13,20 @@ import (
 
 // validateSystemFile rejects a system file that would test less than it says.
 func (p *resolvedPlan) validateSystemFile() error {
-	if !p.hasSystemFile() {
+	if !p.HasSystemFile() {
 		return nil
 	}
 	spec := p.system.file
 	if err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds()); err != nil {
-		return &UsageError{"system-file", p.SystemFile, err.Error()}
+		return invalid("system-file", p.SystemFile, err.Error())
 	}
 	return nil
 }
 
 // Warnings describes the parts of the plan's system file that have no effect.
-func (p *Plan) Warnings() []string {
-	resolved, err := p.resolve()
-	if err != nil || !p.hasSystemFile() {
+func Warnings(p *Plan) []string {
+	resolved, err := resolve(*p)
+	if err != nil || !p.HasSystemFile() {
 		return nil // Validate reports the error
 	}
 	spec := resolved.system.file
@@ -35,7 +35,7 @@ func (p *Plan) Warnings() []string {
 		warnings = append(warnings, fmt.Sprintf("this is a copy of %s, which is neither there nor in this checkout: run "+
 			"the command in a checkout of your system, or add --system FILE", spec.CopyOf.File))
 	}
-	if len(spec.Traits.MayLead(p.nodeNames())) == 0 {
+	if len(spec.Traits.MayLead(p.NodeNames())) == 0 {
 		warnings = append(warnings, "never-lead: it names every node of this cluster, so no leader is expected, and no "+
 			"quorum is required to serve")
 	}
@@ -71,9 +71,9 @@ func (p *resolvedPlan) validateCopy() error {
 	if !inCheckout || tested != spec.CopyOf.Checkout || files.Same(own, tested) || files.Exists(Directory(dir).Facts()) {
 		return nil
 	}
-	return &UsageError{"system-file", p.SystemFile, fmt.Sprintf("this copy from a run would test the program in %s, not "+
+	return invalid("system-file", p.SystemFile, fmt.Sprintf("this copy from a run would test the program in %s, not "+
 		"that of this checkout: add --system with your own file, or make a regression test with checker regress --save",
-		spec.Directory)}
+		spec.Directory))
 }
 
 // notesOnCopy returns what a user must know who repeats a run with its copy of the system file.
@@ -94,20 +94,10 @@ func (p *resolvedPlan) notesOnCopy() (notes []string) {
 	return notes
 }
 
-// SystemReadyLimit returns the ready-limit of the plan's system file; 0 if it has none, or cannot be read.
-func (p *Plan) SystemReadyLimit() time.Duration { return p.fileDefaults().ReadyLimit }
-
-// takeReadyLimit replaces the default of ReadyLimit by that of the system file.
-func (p *Plan) takeReadyLimit() {
-	if p.hasSystemFile() && p.ReadyLimit == DefaultPlan().ReadyLimit {
-		p.ReadyLimit = cmp.Or(p.SystemReadyLimit(), p.ReadyLimit)
-	}
-}
-
 // startAllowance returns what is added to the limits for serving after a fault, for a system file with ready-limit. A
 // real restart is healed once the node serves, but a simulated one once its process runs, which may be long before.
 func (p *resolvedPlan) startAllowance() time.Duration {
-	if p.system.file.ReadyLimit == 0 || !p.isSimulatedProgram() {
+	if p.system.file.ReadyLimit == 0 || !isSimulatedProgram(&p.Plan) {
 		return 0
 	}
 	return p.ReadyLimit

@@ -45,7 +45,7 @@ func TestAFileWhoseNodesAllNeverLeadGetsAWarning(t *testing.T) {
 	}
 	for nodes, want := range map[int]bool{3: true, 5: false} {
 		plan.Nodes = nodes
-		if warnings := strings.Join(plan.Warnings(), "\n"); strings.Contains(warnings, "never-lead") != want {
+		if warnings := strings.Join(Warnings(&plan), "\n"); strings.Contains(warnings, "never-lead") != want {
 			t.Errorf("%d nodes: %q", nodes, warnings)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/programs"
 	node "github.com/capsize-raft/capsize/internal/programs/raftnode"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -31,7 +32,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/systems/redis"
 	"github.com/capsize-raft/capsize/internal/systems/rqlite"
 	"github.com/capsize-raft/capsize/internal/systems/zookeeper"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
@@ -59,7 +59,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	"etcd": {
 		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
 		ServeWithin: 15 * time.Second, Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
-		Vary:          func(p *Plan) (map[string][]string, error) { return p.withoutArguments(etcdOptions(p).Vary()), nil },
+		Vary:          func(p *Plan) (map[string][]string, error) { return withoutArguments(p, etcdOptions(p).Vary()), nil },
 		StableLeader:  func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
 		fixedSettings: func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
 		maxValueSize:  700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
@@ -134,10 +134,10 @@ func clientOfSpec(read func() (*command.Spec, error)) func(*Plan) (systems.KV, e
 func referenceClient(p *Plan) (systems.KV, error) {
 	if p.NodeBinary == "" {
 		if err := node.CheckFlags(p.NodeArgs); err != nil {
-			return nil, &UsageError{"node-args", strings.Join(p.NodeArgs, ","), err.Error()}
+			return nil, invalid("node-args", strings.Join(p.NodeArgs, ","), err.Error())
 		}
-		if err := node.CheckFlags(p.flags()); err != nil {
-			return nil, &UsageError{"settings", strings.Join(p.Settings, ","), err.Error()}
+		if err := node.CheckFlags(flagsOf(p)); err != nil {
+			return nil, invalid("settings", strings.Join(p.Settings, ","), err.Error())
 		}
 	}
 	return raftnode.Client(), nil
@@ -149,7 +149,7 @@ func referenceNode(_ context.Context, p *Plan) (systems.System, error) {
 		return nil, err
 	}
 	return raftnode.New(raftnode.Options{
-		Binary: node.Path, Arguments: node.Args, Flags: p.flags(), Seed: p.Seed, Retries: 1, Groups: p.Groups,
+		Binary: node.Path, Arguments: node.Args, Flags: flagsOf(p), Seed: p.Seed, Retries: 1, Groups: p.Groups,
 	})
 }
 
@@ -172,7 +172,7 @@ func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
 
 func etcdOptions(p *Plan) etcd.Options {
 	options := etcd.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs}
-	if p.Cluster == virtual.Cluster && hasOwnProgram(p) { // otherwise no version means the one that is installed
+	if p.Cluster == plans.Virtual && hasOwnProgram(p) { // otherwise no version means the one that is installed
 		options.Version = cmp.Or(p.SystemVersion, etcd.Release)
 	}
 	return options
@@ -185,15 +185,15 @@ func hasOwnProgram(p *Plan) bool { return p.NodeBinary == "" }
 func (s System) withPreVote() System {
 	s.StableLeader = func(p *Plan) bool {
 		// A lost or late message can cause an election at any time.
-		hasMessageFault := cmp.Or(p.lastSetting("message-fault"), "false") != "false"
-		return hasOwnProgram(p) && cmp.Or(p.lastSetting("pre-vote"), "true") == "true" && !hasMessageFault
+		hasMessageFault := cmp.Or(lastSetting(p, "message-fault"), "false") != "false"
+		return hasOwnProgram(p) && cmp.Or(lastSetting(p, "pre-vote"), "true") == "true" && !hasMessageFault
 	}
 	return s
 }
 
 func exampleClient(p *Plan) (systems.KV, error) {
 	if p.NodeBinary == "" {
-		return nil, &UsageError{"node-binary", "", "want a program that answers lines, such as docs/examples/lines/node.py"}
+		return nil, invalid("node-binary", "", "want a program that answers lines, such as docs/examples/lines/node.py")
 	}
 	return new(example.Client), nil
 }
@@ -247,7 +247,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 
 func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan) (systems.System, error) {
 	return func(ctx context.Context, p *Plan) (systems.System, error) {
-		entries, err := p.ownKnown()
+		entries, err := ownKnown(*p)
 		if err != nil {
 			return nil, err
 		}
@@ -323,7 +323,7 @@ func maelstromSettings(p *Plan) (map[string][]string, error) {
 }
 
 // lastSetting returns the last value that the plan gives a setting, or nothing.
-func (p *Plan) lastSetting(setting string) (last string) {
+func lastSetting(p *Plan, setting string) (last string) {
 	for _, given := range p.Settings {
 		if name, value, _ := strings.Cut(given, "="); name == setting {
 			last = value
@@ -333,14 +333,16 @@ func (p *Plan) lastSetting(setting string) (last string) {
 }
 
 // declares reports whether the last value of a setting is true.
-func (p *Plan) declares(setting string) bool { return p.lastSetting(setting) == "true" }
+func declares(p *Plan, setting string) bool { return lastSetting(p, setting) == "true" }
 
 // claimsDurability reports whether the system claims that a node keeps what is in its data directory.
-func (p *resolvedPlan) claimsDurability() bool { return !p.system.isExercise || p.declares(isDurable) }
+func (p *resolvedPlan) claimsDurability() bool {
+	return !p.system.isExercise || declares(&p.Plan, isDurable)
+}
 
 func maelstromClient(p *Plan) (systems.KV, error) {
 	if p.NodeBinary == "" {
-		return nil, &UsageError{"node-binary", "", "want a program that implements Maelstrom's protocol (docs/maelstrom.md)"}
+		return nil, invalid("node-binary", "", "want a program that implements Maelstrom's protocol (docs/maelstrom.md)")
 	}
 	return maelstrom.Client(), nil
 }
@@ -352,7 +354,7 @@ func makeMaelstrom(_ context.Context, p *Plan) (systems.System, error) {
 	}
 	return maelstrom.New(maelstrom.Options{
 		Node: p.NodeBinary, Args: p.NodeArgs, Bridge: bridge.Path, BridgeArgs: bridge.Args, Workload: p.Workload,
-		Status: p.declares(hasStatus), Topology: p.lastSetting(topology),
+		Status: declares(p, hasStatus), Topology: lastSetting(p, topology),
 	})
 }
 

@@ -35,11 +35,11 @@ func describedPlan(t *testing.T, file string) *Plan {
 
 func TestASystemFileForMoreNodesIsRejected(t *testing.T) {
 	plan := describedPlan(t, strings.Replace(systemFile, ".Node", "(index .Peers 4).Node", 1))
-	if err := plan.Validate(); err != nil {
+	if err := Validate(plan); err != nil {
 		t.Error(err)
 	}
 	plan.Nodes = 3
-	if err := plan.Validate(); err == nil || !strings.Contains(err.Error(), "with 3 nodes: start[1]: ") {
+	if err := Validate(plan); err == nil || !strings.Contains(err.Error(), "with 3 nodes: start[1]: ") {
 		t.Error(err)
 	}
 }
@@ -74,7 +74,7 @@ func TestAnUnsupportedWorkloadIsRejectedWithTheSupportedOnes(t *testing.T) {
 	} {
 		plan := describedPlan(t, c.file)
 		plan.Workload = c.workload
-		err := plan.Validate()
+		err := Validate(plan)
 		if c.possible == "" {
 			if err != nil {
 				t.Errorf("%s: %v", c.workload, err)

@@ -26,7 +26,7 @@ import (
 // startRecords has a *trials.Record for each system that this process has run, so that the tests of a search share it.
 var startRecords sync.Map
 
-func (p *Plan) startRecord() *trials.Record {
+func (p *resolvedPlan) startRecord() *trials.Record {
 	file, _ := filepath.Abs(p.SystemFile) // without a working directory the file cannot be read either
 	key := fmt.Sprintf("%q", []any{file, p.System, p.SystemVersion, p.NodeBinary, p.NodeArgs, p.NodeEnv, p.Cluster})
 	record, _ := startRecords.LoadOrStore(key, new(trials.Record))
@@ -120,7 +120,7 @@ func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result
 	prepared := nemesis.Schedule{Steps: lists.Filter(r.failedStart.steps, func(step schedule.Step) bool {
 		return slices.ContainsFunc(setup.Abilities, nemesis.Schedule{Steps: []schedule.Step{step}}.Needs)
 	})}
-	if plan.isSupervised() {
+	if isSupervised(&plan.Plan) {
 		took, err := trial.startSupervised(ctx, prepared)
 		return trials.Result{Took: took, Err: err}, err == nil || isFailedStart(ctx, err)
 	}

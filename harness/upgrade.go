@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/programs"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -23,7 +24,7 @@ import (
 func (p *resolvedPlan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	planned.Steps = slices.Clone(planned.Steps)
 	for i, step := range planned.Steps {
-		if step.Fault != deploy.UpgradeFault {
+		if step.Fault != plans.UpgradeFault {
 			continue
 		}
 		if step.Params["to"] == "" {
@@ -41,29 +42,19 @@ func (p *resolvedPlan) withUpgrades(planned nemesis.Schedule) (nemesis.Schedule,
 	return planned, nil
 }
 
-// randomFaults returns what random schedules choose from. A release to upgrade to adds the fault upgrade.
-func (p *Plan) randomFaults() []string {
-	if p.UpgradeTo == "" || p.finalUpgrade() != "" || slices.ContainsFunc(p.Nemesis, func(name string) bool {
-		return slices.Contains(schedule.FaultsIn(name), deploy.UpgradeFault)
-	}) {
-		return p.Nemesis
-	}
-	return append(slices.Clone(p.Nemesis), deploy.UpgradeFault)
-}
-
 // validateUpgrade returns an error if the plan upgrades to an unknown release, or upgrades to none.
 func (p *resolvedPlan) validateUpgrade() error {
 	if p.UpgradeTo == "" {
-		if p.Schedule == "" && slices.Contains(p.Nemesis, deploy.UpgradeFault) {
+		if p.Schedule == "" && slices.Contains(p.Nemesis, plans.UpgradeFault) {
 			return InvalidValue("nemesis", strings.Join(p.Nemesis, ","), "--upgrade-to with the fault upgrade")
 		}
 		return nil
 	}
-	if p.Faultless() && p.finalUpgrade() == "" {
+	if p.Faultless() && p.FinalUpgrade() == "" {
 		return InvalidValue("upgrade-to", p.UpgradeTo, "--nemesis upgrade, or other faults")
 	}
 	if err := p.validateRelease(p.UpgradeTo); err != nil {
-		return &UsageError{"upgrade-to", p.UpgradeTo, "want " + err.Error()}
+		return invalid("upgrade-to", p.UpgradeTo, "want "+err.Error())
 	}
 	return nil
 }
@@ -79,7 +70,7 @@ func (p *resolvedPlan) validateRelease(release string) error {
 	switch {
 	case release == "":
 		return errors.New("a release to upgrade to")
-	case p.hasSystemFile():
+	case p.HasSystemFile():
 		_, err := system.file.InRelease(release)
 		return err
 	case isPath(release):
@@ -101,7 +92,7 @@ func (p *resolvedPlan) validateRelease(release string) error {
 // BuildForNamespace reports whether each node of a plan needs its own address on this machine. If so, it builds every
 // release that the run may start, because without root such a run takes place in a namespace that has no network.
 func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, err error) {
-	p, err := plan.resolve()
+	p, err := resolve(*plan)
 	if err != nil {
 		return plan.Cluster == "netns", err
 	}
@@ -135,7 +126,7 @@ func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, er
 // makeRelease returns the system in another release: the plan's, except for its program. It may build that.
 func (p *resolvedPlan) makeRelease(ctx context.Context, release string, installed bool) (systems.System, error) {
 	other := *p
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		spec, err := p.system.file.InRelease(release)
 		if err != nil {
 			return nil, err

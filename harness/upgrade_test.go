@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -45,7 +45,7 @@ func TestAPlanUpgradesToAReleaseThatTheSystemHas(t *testing.T) {
 			}
 			plan.Schedule = file
 		}
-		err := plan.Validate()
+		err := Validate(&plan)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
@@ -63,11 +63,11 @@ func TestRandomSchedulesUpgradeOnlyToANamedRelease(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		planned = planned.Expand(schedule.Circumstances{Nodes: plan.nodeNames(), TimeLimit: 10 * plan.TimeLimit})
+		planned = planned.Expand(schedule.Circumstances{Nodes: plan.NodeNames(), TimeLimit: 10 * plan.TimeLimit})
 		if planned, err = mustResolve(t, plan).withUpgrades(planned); err != nil {
 			t.Fatal(err)
 		}
-		at := slices.IndexFunc(planned.Steps, func(s schedule.Step) bool { return s.Fault == deploy.UpgradeFault })
+		at := slices.IndexFunc(planned.Steps, func(s schedule.Step) bool { return s.Fault == plans.UpgradeFault })
 		if (at >= 0) != c.want || at >= 0 && planned.Steps[at].Params["to"] != c.to {
 			t.Errorf("%+v: step %d of %+v", c, at, planned.Steps)
 		}
@@ -92,11 +92,11 @@ client:
 		if err := os.WriteFile(plan.SystemFile, []byte(withChanges+reads), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if err := plan.systemFile().err; err != nil {
+		if err := systemFileOf(&plan).err; err != nil {
 			t.Fatal(err)
 		}
-		faults, final := plan.randomFaults(), plan.finalUpgrade()
-		if slices.Contains(faults, deploy.UpgradeFault) != wantsFault || (final == "") != wantsFault {
+		faults, final := plan.RandomFaults(), plan.FinalUpgrade()
+		if slices.Contains(faults, plans.UpgradeFault) != wantsFault || (final == "") != wantsFault {
 			t.Errorf("with %q, the faults are %v and the final upgrade is %q", reads, faults, final)
 		}
 	}

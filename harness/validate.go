@@ -26,9 +26,9 @@ import (
 )
 
 // Validate returns a [UsageError] for the first value of the plan that no run can use.
-func (p *Plan) Validate() error { return RunOptions{}.Validate(*p) }
+func Validate(p *Plan) error { return RunOptions{}.Validate(*p) }
 
-// Validate is like [Plan.Validate], with the faults of these options.
+// Validate is like [Validate], with the faults of these options.
 func (o RunOptions) Validate(plan Plan) error {
 	_, err := o.validate(plan)
 	return err
@@ -36,19 +36,19 @@ func (o RunOptions) Validate(plan Plan) error {
 
 // validate resolves a plan, and validates it with the faults of these options.
 func (o RunOptions) validate(plan Plan) (*resolvedPlan, error) {
-	p, err := plan.resolveToRun()
+	p, err := resolveToRun(&plan)
 	if err != nil {
 		return nil, err
 	}
 	return p, o.validateResolved(p)
 }
 
-// resolveToRun is [Plan.resolve] for a plan whose system must be known, and whose nodes must be possible.
-func (p *Plan) resolveToRun() (*resolvedPlan, error) {
-	if err := cmp.Or(p.validateSystemName(), p.validateCluster()); err != nil {
+// resolveToRun is [resolve] for a plan whose system must be known, and whose nodes must be possible.
+func resolveToRun(p *Plan) (*resolvedPlan, error) {
+	if err := cmp.Or(validateSystemName(p), validateCluster(p)); err != nil {
 		return nil, err
 	}
-	return p.resolve()
+	return resolve(*p)
 }
 
 func (o RunOptions) validateResolved(p *resolvedPlan) error {
@@ -62,7 +62,7 @@ func (o RunOptions) validateResolved(p *resolvedPlan) error {
 	for _, validate := range []func() error{
 		p.validateName, p.validateSystem, p.validateRunner, p.validateSettings, p.validateKnown,
 		p.validateGroups, p.validateClients,
-		validateFaults, p.validateLimits, p.validateChecks, p.validateLoad, p.validateImage, p.validateSystemFile,
+		validateFaults, p.validateLimits, func() error { return validateChecks(&p.Plan) }, p.validateLoad, p.validateImage, p.validateSystemFile,
 		p.validateCopy,
 	} {
 		if err := validate(); err != nil {
@@ -73,17 +73,17 @@ func (o RunOptions) validateResolved(p *resolvedPlan) error {
 }
 
 // checkPlatform returns a [UsageError] if this operating system cannot start the cluster of the plan.
-func (p *Plan) checkPlatform() error {
+func (p *resolvedPlan) checkPlatform() error {
 	if refusal := platform.Refusal(runtime.GOOS, p.Cluster, []string{"checker", "run"}); refusal != "" {
 		return &UsageError{Reason: refusal}
 	}
 	return nil
 }
 
-func (p *Plan) validateSystemName() error {
+func validateSystemName(p *Plan) error {
 	_, known := systemsByName.find(p.System)
 	switch {
-	case p.hasSystemFile() && p.System != plankey.SystemOfFile:
+	case p.HasSystemFile() && p.System != plankey.SystemOfFile:
 		return InvalidValue("system-file", p.SystemFile, "one system, but "+p.System+" is selected too")
 	case !known:
 		return InvalidValue("system", p.System,
@@ -103,7 +103,7 @@ func (p *resolvedPlan) validateSystem() error {
 		return InvalidValue("system-version", p.SystemVersion, "none: "+p.system.title+" has no versions")
 	case p.SystemVersion != "":
 		if err := system.Version(p.SystemVersion); err != nil {
-			return &UsageError{"system-version", p.SystemVersion, err.Error()}
+			return invalid("system-version", p.SystemVersion, err.Error())
 		}
 	}
 	for _, variable := range p.NodeEnv {
@@ -116,9 +116,9 @@ func (p *resolvedPlan) validateSystem() error {
 
 const maxNodes = 25
 
-func (p *resolvedPlan) validateRunner() error { return p.runner().validate(p) }
+func (p *resolvedPlan) validateRunner() error { return runnerOf(&p.Plan).validate(p) }
 
-func (p *Plan) validateName() error {
+func (p *resolvedPlan) validateName() error {
 	if p.Name != "" && !validName(p.Name) {
 		return InvalidValue("name", p.Name,
 			"letters, digits, dots, dashes and underscores, without a dot at the start (it becomes a directory)")
@@ -126,7 +126,7 @@ func (p *Plan) validateName() error {
 	return nil
 }
 
-func (p *Plan) validateCluster() error {
+func validateCluster(p *Plan) error {
 	if p.Nodes < 1 || p.Nodes > maxNodes {
 		return InvalidValue("nodes", p.Nodes, fmt.Sprintf("1 to %d", maxNodes))
 	}
@@ -147,7 +147,7 @@ func (p *Plan) validateCluster() error {
 	}
 	for _, host := range p.Hosts {
 		if err := ssh.CheckHost(host); err != nil {
-			return &UsageError{"hosts", host, err.Error()}
+			return invalid("hosts", host, err.Error())
 		}
 	}
 	for key, path := range map[string]string{
@@ -199,7 +199,7 @@ func (p *resolvedPlan) validateClients() error {
 			" do not delete keys (client.delete in a system file)")
 	}
 	if err := workloads.Fits(workload, client); err != nil {
-		return &UsageError{"workload", p.Workload, p.unsupported(client, err)}
+		return invalid("workload", p.Workload, p.unsupported(client, err))
 	}
 	return validDurations(duration{"op-timeout", p.OpTimeout, time.Minute},
 		duration{"time-limit", p.TimeLimit, 24 * time.Hour})
@@ -252,7 +252,7 @@ const maxLinkDelay = 25 * time.Millisecond
 // line of 25 nodes within the time in which their copies must converge.
 const maxMaelstromLinkDelay = 250 * time.Millisecond
 
-func (p *Plan) validateLimits() error {
+func (p *resolvedPlan) validateLimits() error {
 	longest := maxLinkDelay
 	if p.System == "maelstrom" {
 		longest = maxMaelstromLinkDelay
@@ -271,8 +271,8 @@ func (p *Plan) validateLimits() error {
 }
 
 // validateChecks validates the values that decide the verdict of a recorded run.
-func (p *Plan) validateChecks() error {
-	if _, _, err := p.logPatterns(); err != nil {
+func validateChecks(p *Plan) error {
+	if _, _, err := logPatterns(p); err != nil {
 		return err
 	}
 	for _, fault := range p.ProbeFaults {
@@ -288,7 +288,7 @@ func (p *Plan) validateChecks() error {
 	}
 	if p.ServeWithin != "" {
 		if _, err := systems.ParseServeWithin(p.ServeWithin); err != nil {
-			return &UsageError{"serve-within", p.ServeWithin, err.Error()}
+			return invalid("serve-within", p.ServeWithin, err.Error())
 		}
 	}
 	return validDurations(
@@ -297,7 +297,7 @@ func (p *Plan) validateChecks() error {
 	)
 }
 
-func (p *Plan) logPatterns() (pattern, ignore *regexp.Regexp, err error) {
+func logPatterns(p *Plan) (pattern, ignore *regexp.Regexp, err error) {
 	if pattern, err = compilePattern("log-pattern", p.LogPattern); err == nil {
 		ignore, err = compilePattern("log-ignore", p.LogIgnore)
 	}

@@ -35,7 +35,7 @@ var wrappers = []string{"sh", "bash", "env", "go", "nice", "taskset"}
 
 // validate rejects what a program cannot do in virtual time.
 func (virtualTime) validate(p *resolvedPlan) error {
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		if err := p.validateVirtualFile(); err != nil {
 			return err
 		}
@@ -52,7 +52,7 @@ func (virtualTime) validate(p *resolvedPlan) error {
 }
 
 // HasGoSource reports whether the plan names an adapter whose system can run in virtual time: see [System].Source.
-func (p *Plan) HasGoSource() bool {
+func HasGoSource(p *Plan) bool {
 	system := systemsByName.get(p.System)
 	return system.Source != nil && system.Simulated != nil
 }
@@ -76,11 +76,11 @@ func (p *resolvedPlan) validateVirtualFile() error {
 	default:
 		return nil
 	}
-	return &UsageError{"system-file", p.SystemFile, reason}
+	return invalid("system-file", p.SystemFile, reason)
 }
 
 // setup returns what the plan says about its system.
-func (p *Plan) setup() systems.Setup {
+func (p *resolvedPlan) setup() systems.Setup {
 	return systems.Setup{
 		Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs, Groups: p.Groups, Seed: p.Seed,
 	}
@@ -88,13 +88,13 @@ func (p *Plan) setup() systems.Setup {
 
 // buildVirtual returns the system of a valid plan in virtual time, and builds its program.
 func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*virtual.System, *virtual.Program, error) {
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		return p.buildVirtualFile(ctx, out)
 	}
 	registered := p.system
 	setup := p.setup()
 	setup.Version = cmp.Or(setup.Version, registered.simulatedVersion, registered.release)
-	system, err := virtual.NewSystem(registered.Simulated, setup, p.nodeNames())
+	system, err := virtual.NewSystem(registered.Simulated, setup, p.NodeNames())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -115,14 +115,14 @@ func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*virtua
 func (p *resolvedPlan) buildVirtualFile(ctx context.Context, out io.Writer) (*virtual.System, *virtual.Program, error) {
 	spec := new(*p.system.file)
 	input := virtual.InputOfFile(spec)
-	system, err := virtual.NewSystemOfFile(ctx, spec, p.nodeNames())
+	system, err := virtual.NewSystemOfFile(ctx, spec, p.NodeNames())
 	if err != nil {
 		return nil, nil, err
 	}
 	input.WritesTraces = system.WritesTraces
 	built, err := virtual.Build(ctx, input, out)
 	if err != nil && ctx.Err() == nil {
-		err = &UsageError{"system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err)}
+		err = invalid("system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err))
 	}
 	return system, built, err
 }
@@ -130,11 +130,11 @@ func (p *resolvedPlan) buildVirtualFile(ctx context.Context, out io.Writer) (*vi
 // BuildSimulator builds the program that runs a valid plan in virtual time, for machines without a compiler. It returns
 // the file, and what the build has left out.
 func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string, limits []string, err error) {
-	resolved, err := plan.resolve()
+	resolved, err := resolve(plan)
 	if err != nil {
 		return "", nil, err
 	}
-	if plan.NeedsSupervisor() {
+	if NeedsSupervisor(&plan) {
 		return "", nil, &UsageError{Reason: "only a Go program whose source is known has a simulator that can be built " +
 			"for other machines: run the search on this machine, or with real processes"}
 	}
@@ -193,7 +193,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	if err != nil {
 		return err
 	}
-	if cluster, err := system.RealCluster(p.DefaultCluster(), complete); err != nil {
+	if cluster, err := system.RealCluster(DefaultCluster(&p.Plan), complete); err != nil {
 		r.Note("real processes cannot repeat this test, because %v", err)
 	} else if p.LibrarySnapshots == 0 {
 		facts.SetReal(r.Dir, cluster)
@@ -232,11 +232,11 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 	p := r.plan
 	job := virtual.Job{
 		Plan: r.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
-		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.pace(),
+		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.Pace(),
 		History: r.Dir.History(), NodeDir: make(map[string]string), StrictNames: p.StrictNames,
 		Start: p.system.file.VirtualStart(), LibrarySnapshots: p.LibrarySnapshots,
 	}
-	if p.hasSystemFile() {
+	if p.HasSystemFile() {
 		job.System = r.Dir.System()
 	}
 	job.RecoveryLimit += p.startAllowance()
@@ -253,7 +253,7 @@ func (r *run) virtualJob(complete nemesis.Schedule) virtual.Job {
 
 // planVirtualFaults generates the random steps of a simulated program, and saves the result.
 func (r *run) planVirtualFaults(planned nemesis.Schedule, survey schedule.Survey) (nemesis.Schedule, error) {
-	c := r.plan.circumstances(survey.Works)
+	c := r.plan.Circumstances(survey.Works)
 	c.Survey = survey
 	complete, err := planned.ExpandNamed(c)
 	if err != nil {

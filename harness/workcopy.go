@@ -12,7 +12,7 @@ import (
 
 // LocateWorkingCopy makes SystemVersion absolute if it names a directory with the source of a built-in system. A
 // relative one starts at dir, or at the working directory if dir is empty. A release is never taken for a directory.
-func (p *Plan) LocateWorkingCopy(dir string) {
+func LocateWorkingCopy(p *Plan, dir string) {
 	system := systemsByName.get(p.System)
 	version := p.SystemVersion
 	if !system.hasWorkingCopies || version == "" || !workcopy.Is(version) && system.Version(version) == nil {

@@ -29,10 +29,10 @@ func TestEachSystemThatIsBuiltFromGoSourceTakesAWorkingCopy(t *testing.T) {
 		plan := DefaultPlan()
 		plan.System = system
 		plan.SystemVersion = version
-		if err := plan.Validate(); err != nil {
+		if err := Validate(&plan); err != nil {
 			return nil, err
 		}
-		return plan.resolve()
+		return resolve(plan)
 	}
 	for _, system := range Systems() {
 		if systemsByName.get(system).Version == nil {

@@ -28,16 +28,11 @@ func builtInWorkloads() map[string]func(*resolvedPlan) (workloads.Workload, erro
 func (p *resolvedPlan) loadOptions() load.Options {
 	queues := p.system.file.Queues()
 	return load.Options{
-		Nodes: p.nodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
+		Nodes: p.NodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
 		Swapless: p.isSwapless(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
 		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
 		Requests: p.system.file.OwnRequests(), Lock: p.system.file.Locks(),
 	}
-}
-
-// DefaultWorkload returns the workload for a user who has chosen none: "register", unless the system has no registers.
-func (p *Plan) DefaultWorkload() string {
-	return cmp.Or(p.fileDefaults().MainWorkload(), register.Usual)
 }
 
 // watchOptions adapts the workload watch to the system. The reference node gets no watches of the future, because they
@@ -59,7 +54,7 @@ func (p *resolvedPlan) makeWorkload() (workloads.Workload, error) {
 	}
 	workload, err := make(p)
 	if err = cmp.Or(err, p.placement().Check()); err != nil {
-		return nil, &UsageError{"workload", p.Workload, err.Error()}
+		return nil, invalid("workload", p.Workload, err.Error())
 	}
 	model, err := p.modelFor(p.Workload)
 	if err != nil {
@@ -128,4 +123,4 @@ func (p *resolvedPlan) fitting(fits func(workloads.Workload) bool) (found []work
 func Workloads() []string { return workloadsByName.names() }
 
 // isSwapless reports whether the system file rules out compare-and-swaps.
-func (p *resolvedPlan) isSwapless() bool { return p.hasSystemFile() && !p.system.file.Swaps() }
+func (p *resolvedPlan) isSwapless() bool { return p.HasSystemFile() && !p.system.file.Swaps() }

@@ -28,7 +28,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers the faults
-	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -215,7 +215,7 @@ func (p *Plan) injects(cluster faults.Cluster) bool {
 	return len(random) == 0
 }
 
-func (p *Plan) nodeNames() []string { return explore.NodeNames(p.Nodes) }
+func (p *Plan) nodeNames() []string { return plans.NodeNames(p.Nodes) }
 
 // Test tries the plan with many seeds, on all cores, and fails at the first violation. start starts a node from its
 // disk; it is called again after a kill. The test also fails if too many of its seeds are undecided.

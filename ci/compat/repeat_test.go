@@ -55,7 +55,7 @@ func TestAnOldRegressionTestStillFindsItsFailure(t *testing.T) {
 			t.Fatalf("%d tests: %v", len(tests), err)
 		}
 		path := filepath.Join(t.TempDir(), "plan.yaml")
-		must(t, tests[0].Plan.Save(path))
+		must(t, harness.SavePlan(&tests[0].Plan, path))
 		if out, status := runPlan(t, t.TempDir(), path); status != 1 || !strings.Contains(out, "Line forbidden") {
 			t.Errorf("exit status %d\n%s", status, out)
 		}

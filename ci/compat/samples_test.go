@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -153,9 +154,9 @@ func groupsOf(t *testing.T, dir string) int {
 func TestAnOldPlanKeepsItsValues(t *testing.T) {
 	eachSample(t, "plan*.yaml", func(t *testing.T, name string) {
 		path, saved := filepath.Join(root, "ci", "compat", samples, name), filepath.Join(t.TempDir(), "plan.yaml")
-		plan, err := harness.LoadPlan(path)
+		plan, err := plans.Load(path)
 		must(t, err)
-		must(t, plan.Save(saved))
+		must(t, harness.SavePlan(&plan, saved))
 		want := read(t, path)
 		if plan.System == hashicorp.Library.Name && strings.HasPrefix(want, "# The resolved configuration of a run.") {
 			want = withRelease(want, "v1.7.3") // It was the default when the run was made.

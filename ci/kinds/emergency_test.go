@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -80,7 +81,7 @@ func TestEmergenciesOfRealProcesses(t *testing.T) {
 func TestEmergenciesInVirtualTime(t *testing.T) {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)
-	runEmergencies(t, t.TempDir(), virtual.Cluster)
+	runEmergencies(t, t.TempDir(), plans.Virtual)
 }
 
 func buildPrimary(t *testing.T) (dir string) {
@@ -112,7 +113,7 @@ func primaryPlan(t *testing.T, dir, bug, restore string) harness.Plan {
 
 func runEmergencies(t *testing.T, dir, cluster string) {
 	for _, c := range emergencies {
-		if cluster != virtual.Cluster && !c.alsoReal {
+		if cluster != plans.Virtual && !c.alsoReal {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -129,12 +130,12 @@ func runEmergencies(t *testing.T, dir, cluster string) {
 				if step.IsEmergency() {
 					step.Params = map[string]string{"from": schedule.Follower}
 				}
-				if cluster != virtual.Cluster && i > 0 {
+				if cluster != plans.Virtual && i > 0 {
 					step.Entry = fault // as a random step it may be too late on a busy machine
 				}
 				faults.Steps = append(faults.Steps, step)
 			}
-			if cluster != virtual.Cluster {
+			if cluster != plans.Virtual {
 				t.Parallel()
 			}
 			result, err := harness.RunOptions{Faults: faults}.Run(t.Context(), plan)

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -24,8 +25,8 @@ func TestEveryFaultTakesEffectInASimulationThatClaimsIt(t *testing.T) {
 	plan.TimeLimit = 10 * time.Second
 	plan.Runs = t.TempDir()
 	plan.System = "../../docs/examples/raftnode.yaml"
-	plan.Cluster = virtual.Cluster
-	plan.ResolveSystem("")
+	plan.Cluster = plans.Virtual
+	harness.ResolveSystem(&plan, "")
 	t.Cleanup(virtual.EndSimulators)
 	described, err := harness.Describe(t.Context(), plan)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -65,7 +66,7 @@ func TestRealProcesses(t *testing.T) {
 func TestAProgramInVirtualTime(t *testing.T) {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)
-	runTable(t, t.TempDir(), virtual.Cluster)
+	runTable(t, t.TempDir(), plans.Virtual)
 }
 
 const systemFile = `name: broken

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -31,7 +32,7 @@ func newStrictServer(t *testing.T, cluster string) strictServer {
 		t.Fatal(err)
 	}
 	s.file = strings.Replace(readFile(t, source, "strict.yaml"), "package: .", "package: "+source, 1)
-	if cluster == virtual.Cluster {
+	if cluster == plans.Virtual {
 		t.Cleanup(virtual.EndSimulators)
 		return s
 	}
@@ -85,18 +86,18 @@ func readFile(t *testing.T, path ...string) string {
 
 func TestAnOrdinaryServerGetsWhatItNeeds(t *testing.T) {
 	testenv.Slow(t)
-	for _, cluster := range []string{"local", virtual.Cluster} {
+	for _, cluster := range []string{"local", plans.Virtual} {
 		t.Run(cluster, func(t *testing.T) {
 			s := newStrictServer(t, cluster)
 			step := func(at time.Duration, fault, target string) schedule.Step {
 				return schedule.Step{At: at * time.Millisecond, Duration: 300 * time.Millisecond, Fault: fault, Target: target}
 			}
 			steps := []schedule.Step{step(200, "partition", "n2"), step(700, "kill", "n2")}
-			if cluster == virtual.Cluster {
+			if cluster == plans.Virtual {
 				steps = append(steps, step(1200, "readdress", "n2"))
 			}
 			plan := s.plan(t, s.file, "none")
-			if cluster != virtual.Cluster { // a busy machine may begin the steps late
+			if cluster != plans.Virtual { // a busy machine may begin the steps late
 				plan.TimeLimit = 4 * time.Second
 				plan.Rate = 100
 			}
@@ -107,14 +108,14 @@ func TestAnOrdinaryServerGetsWhatItNeeds(t *testing.T) {
 			if log := readFile(t, dir, "nodes/n2/db.log"); !strings.Contains(log, "KEY-----\nREDACTED\n") {
 				t.Errorf("the log does not hide the key: %s", log)
 			}
-			if cluster == virtual.Cluster {
+			if cluster == plans.Virtual {
 				_, again := run(t, s.plan(t, s.file, "none"), steps...)
 				if readFile(t, again, "history.jsonl") != readFile(t, dir, "history.jsonl") {
 					t.Error("the seed has given another history")
 				}
 			}
 			eager := strings.Replace(s.file, "ready: {method: GET, path: /ready}\n", "", 1)
-			if cluster == virtual.Cluster { // a real request may come too late for the crash
+			if cluster == plans.Virtual { // a real request may come too late for the crash
 				if j, _ := run(t, s.plan(t, eager, "none")); !strings.Contains(j.Headline, "before the node was ready") {
 					t.Errorf("without ready the run is %s: %s", j.Verdict, j.Headline)
 				}
@@ -125,7 +126,7 @@ func TestAnOrdinaryServerGetsWhatItNeeds(t *testing.T) {
 
 func TestARunGoesPastTheFindingThatItsHintAdds(t *testing.T) {
 	testenv.Slow(t)
-	for _, cluster := range []string{"local", virtual.Cluster} {
+	for _, cluster := range []string{"local", plans.Virtual} {
 		t.Run(cluster, func(t *testing.T) {
 			s := newStrictServer(t, cluster)
 			runWith := func(file, bugs string) *harness.Judgement {
@@ -144,7 +145,7 @@ func TestARunGoesPastTheFindingThatItsHintAdds(t *testing.T) {
 			if past.Status != harness.StatusValid || past.Headline != "No new violation, but 1 known finding (crash)." {
 				t.Errorf("with %s the run is %s: %s", entry, past.Verdict, past.Headline)
 			}
-			if cluster != virtual.Cluster { // a busy machine may not reach the second crash
+			if cluster != plans.Virtual { // a busy machine may not reach the second crash
 				return
 			}
 			if second := runWith(s.file+entry, "two"); !strings.Contains(second.Headline, "the index is corrupt") {

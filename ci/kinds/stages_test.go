@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -31,8 +32,8 @@ func historyOfScript(
 ) []histories.Event {
 	plan := harness.DefaultPlan()
 	plan.System = system
-	plan.Cluster = virtual.Cluster
-	plan.ResolveSystem("")
+	plan.Cluster = plans.Virtual
+	harness.ResolveSystem(&plan, "")
 	plan.Seed = seed
 	plan.Nodes = nodes
 	plan.Settings = []string{"snapshot-entries=8", "keep-entries=3"}

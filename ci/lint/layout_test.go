@@ -31,28 +31,25 @@ import (
 var mayImport = map[string][]string{
 	"cmd":         {"programs"},
 	"cmd/checker": {"cli"},
-	"capsizetest": {"harness", "search", "virtual", "reports"},
-	"cli":         {"commands", "search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"commands":    {"search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "systems", "clusters", "histories"},
+	"capsizetest": {"plans", "harness", "search", "virtual", "reports"},
+	"cli":         {"plans", "commands", "search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"commands":    {"plans", "search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "systems", "clusters", "histories"},
 
 	// These decide, so they keep their state in results, and leave its presentation to others.
-	"commands/nightly": {"commands", "search", "harness", "virtual", "reports/publish", "results", "run", "checkers", "clusters"},
-	"commands/bisect":  {"search", "harness", "deploy", "reports/publish", "results", "run", "systems", "clusters"},
-	"commands/repeat":  {"commands/regress", "search", "harness", "virtual", "reports/publish", "results", "run"},
+	"commands/nightly": {"plans", "commands", "search", "harness", "virtual", "reports/publish", "results", "run", "checkers", "clusters"},
+	"commands/bisect":  {"plans", "search", "harness", "deploy", "reports/publish", "results", "run", "systems", "clusters"},
+	"commands/repeat":  {"plans", "commands/regress", "search", "harness", "virtual", "reports/publish", "results", "run"},
 	"search/tally":     {"results", "run/aside", "run/recurrence", "run/rundir", "checkers"},
 
-	"search/.":       {"harness", "search", "deploy", "virtual", "run", "script", "reports", "results", "checkers", "nemesis", "systems", "histories"},
-	"search/trial":   {"harness", "search/tally", "run", "reports", "results", "checkers", "nemesis/schedule", "histories"},
-	"search/shrink":  {"harness", "search/minimize", "virtual", "run", "reports", "results", "checkers", "nemesis/schedule", "histories"},
-	"search/subject": {"harness", "search/coverage", "search/explore", "search/trial", "virtual", "run", "script", "reports", "results", "checkers", "nemesis", "histories"},
-	"search/sources": {"harness", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "results", "nemesis/schedule", "histories"},
-	"harness":        {"lockstep", "deploy", "virtual", "search", "foreign", "run", "script", "raftnode/kv", "reports", "results", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"search":         {"run/aside", "run/evidence", "run/recurrence", "run/rundir", "run/timeline", "script/checklist", "reports", "results", "checkers", "nemesis/schedule", "clusters", "histories"},
+	"harness": {"lockstep", "deploy", "virtual", "search/explore", "search/trial", "foreign", "plans", "run", "script", "raftnode/kv", "reports", "results", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	// A search reaches systems and clusters only through a trial.Runner.
+	"search": {"plans", "run", "script", "reports", "results", "checkers", "nemesis/schedule", "clusters", "histories"},
+	"plans":  {"run/load", "run/plankey", "run/rundir", "nemesis/schedule"},
 
-	"deploy":            {"run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"deploy":            {"plans", "run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"deploy/build":      {"systems", "clusters"},
-	"virtual":           {"deploy/build", "simulation/faults", "simulation/network", "run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation":        {"search", "run", "script", "raftnode", "reports", "results", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
+	"virtual":           {"plans", "deploy/build", "simulation/faults", "simulation/network", "run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":        {"plans", "search", "run", "script", "raftnode", "reports", "results", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults": {"nemesis/scheduler", "nemesis/catalog", "nemesis/schedule", "clusters", "histories"},
 	"lockstep":          {},
 	"programs":          {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
@@ -94,15 +91,15 @@ var mayImport = map[string][]string{
 
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
-	"ci/internal/mutants":      {"harness", "search", "virtual", "commands/corpus", "deploy/build", "run/plankey", "clusters/scratch"},
-	"ci/power":                 {"ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "run/plankey", "results"},
-	"ci/soak":                  {"harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
+	"ci/internal/mutants":      {"plans", "harness", "search", "virtual", "commands/corpus", "deploy/build", "run/plankey", "clusters/scratch"},
+	"ci/power":                 {"plans", "ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "run/plankey", "results"},
+	"ci/soak":                  {"plans", "harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
 	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "results"},
 	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "commands/bisect", "results"},
-	"ci/bench/realbugs":        {"commands/regress", "harness", "search", "virtual"},
-	"ci/bench/simulate":        {"harness", "search", "virtual"},
+	"ci/bench/realbugs":        {"plans", "commands/regress", "harness", "search", "virtual"},
+	"ci/bench/simulate":        {"plans", "harness", "search", "virtual"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},
 	"ci/bench/internal":        {"histories"},
@@ -151,10 +148,6 @@ func TestImportsGoOnlyDownward(t *testing.T) {
 
 // folderOf returns the top-level folder of a directory in mayImport.
 func folderOf(dir string) string {
-	aboveHarness := []string{"search/.", "search/trial", "search/shrink", "search/subject", "search/sources"}
-	if slices.Contains(aboveHarness, dir) { // These call harness.Run, which uses the other packages of search.
-		return "harness"
-	}
 	folder, _, _ := strings.Cut(dir, "/")
 	if folder == "script" { // It lies within a run: below its phases, and above its clock.
 		return "run"

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -83,7 +84,7 @@ func (m *measurement) run(ctx context.Context, names []string, out io.Writer) (w
 		fmt.Fprintf(out, rowFormat, "mutant", "result", "tests", "seconds", "checker", "report")
 	}
 	for _, mutant := range corpus {
-		found, err := search.Run(ctx, m.options(mutant))
+		found, err := search.Run(ctx, harness.Runner{}, m.options(mutant))
 		if err != nil || ctx.Err() != nil {
 			return nil, fmt.Errorf("search for %s: %w", mutant.Name, cmp.Or(err, ctx.Err()))
 		}
@@ -161,7 +162,7 @@ func (m *measurement) options(mutant mutants.Mutant) search.Options {
 		if !slices.Contains(blackBoxWorkloads, o.Plan.Workload) {
 			o.Plan.Workload = blackBoxWorkloads[0]
 		}
-	case m.isReal || o.Plan.Cluster != virtual.Cluster:
+	case m.isReal || o.Plan.Cluster != plans.Virtual:
 		o.Plan.Cluster = "local"
 		o.Plan.NodeBinary = m.program()
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
@@ -50,7 +51,7 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 	t.Cleanup(virtual.EndSimulators)
 	simulate := func(plan harness.Plan, options harness.RunOptions) {
 		plan.Runs = t.TempDir()
-		plan.Cluster = virtual.Cluster
+		plan.Cluster = plans.Virtual
 		plan.Settings = []string{"snapshot-entries=20", "keep-entries=5"}
 		result, err := options.Run(t.Context(), plan)
 		if err != nil {
@@ -94,7 +95,7 @@ func testOf(rule rules.Rule) (harness.Plan, harness.RunOptions) {
 // simulatedRules omits the rules that need a fault which the reference node lacks in virtual time.
 func simulatedRules(t *testing.T) []rules.Rule {
 	plan := harness.DefaultPlan()
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
 	described, err := harness.Describe(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
@@ -222,12 +223,12 @@ func (m maker) simulateMutants(t *testing.T, corpus []mutants.Mutant) {
 	scripts := simulatedRules(t)
 	for i, mutant := range corpus {
 		o := mutant.Search(false)
-		if !m.selected.MatchString(mutant.Name) || o.Plan.Cluster != virtual.Cluster {
+		if !m.selected.MatchString(mutant.Name) || o.Plan.Cluster != plans.Virtual {
 			continue
 		}
 		o.Plan.Seed, o.Plan.Runs = 1, t.TempDir()
 		o.Tests, o.Budget = 4, time.Minute
-		found, err := search.Run(t.Context(), o)
+		found, err := search.Run(t.Context(), harness.Runner{}, o)
 		if err != nil {
 			t.Fatalf("%s: %v", mutant.Name, err)
 		}
@@ -235,7 +236,7 @@ func (m maker) simulateMutants(t *testing.T, corpus []mutants.Mutant) {
 			t.Fatal(err)
 		}
 		plan, options := testOf(scripts[i%len(scripts)])
-		plan.Cluster, plan.NodeEnv, plan.Name, plan.Runs = virtual.Cluster, o.Plan.NodeEnv, mutant.Name, runs
+		plan.Cluster, plan.NodeEnv, plan.Name, plan.Runs = plans.Virtual, o.Plan.NodeEnv, mutant.Name, runs
 		if _, err := options.Run(t.Context(), plan); err != nil {
 			t.Fatalf("%s: %v", mutant.Name, err)
 		}

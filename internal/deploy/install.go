@@ -124,7 +124,7 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 			Run: d.record.ID, Hosts: d.plan.SSHHosts, Key: d.plan.SSHKey, KnownHosts: d.plan.SSHKnownHosts,
 			Config: d.plan.SSHConfig, Ports: system.Ports(), Keep: d.plan.KeepData,
 			Preflight: ssh.Preflight{
-				Programs: size, ProbePort: cmp.Or(d.plan.ProbePort, control.ProbePort), Probes: need.Probes,
+				Programs: size, ProbePort: cmp.Or(d.plan.ProbePort, faultspec.ProbePort), Probes: need.Probes,
 				Say: d.progress.Say, OmitFaults: !need.AllFaults,
 			},
 		})

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -102,7 +103,7 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 
 // finalUpgrade returns the hook Upgrade of the phases, or nil.
 func (d *Deployment) finalUpgrade() func(node string) {
-	if d.plan.FinalUpgrade == "" || d.schedule.Uses(UpgradeFault) {
+	if d.plan.FinalUpgrade == "" || d.schedule.Uses(plans.UpgradeFault) {
 		return nil
 	}
 	return func(node string) { d.releases.Use(node, d.plan.FinalUpgrade) }
@@ -303,13 +304,10 @@ func (r *releases) forNemesis() nemesis.Releases {
 	return r
 }
 
-// UpgradeFault is the fault that needs the releases of this file.
-const UpgradeFault = "upgrade"
-
 // ReleasesIn returns the releases to which the steps of a schedule upgrade the nodes.
 func ReleasesIn(planned nemesis.Schedule) (names []string) {
 	for _, step := range planned.Steps {
-		if to := step.Params["to"]; step.Fault == UpgradeFault && !slices.Contains(names, to) {
+		if to := step.Params["to"]; step.Fault == plans.UpgradeFault && !slices.Contains(names, to) {
 			names = append(names, to)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -19,7 +20,7 @@ import (
 // message which justifies it, and the fsyncs can be compared with the traces.
 func (d *Deployment) sharesClock() bool {
 	return d.plan.OrderedTraces && d.onThisMachine() && !d.schedule.Needs(faultspec.Clocks) &&
-		!d.schedule.Uses(UpgradeFault)
+		!d.schedule.Uses(plans.UpgradeFault)
 }
 
 // onThisMachine reports whether the nodes certainly have the files and the kernel of the checker.

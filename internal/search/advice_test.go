@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -15,7 +16,7 @@ func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
 	// Each key is the only promise of the system, and the value says whether the advice must name traits.LateNode.
 	for promise, wantsAdvice := range map[string]bool{traits.LateNode: false, traits.EmptyNode: true} {
 		t.Run(promise, func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			s.subject.System.Survives = []string{promise}
 			if advice := s.conclusion().missingPromises(); strings.Contains(advice, traits.LateNode) != wantsAdvice {
 				t.Errorf("with %s the advice is %q, want %s in it: %t", promise, advice, traits.LateNode, wantsAdvice)
@@ -46,9 +47,9 @@ func TestTheMostValuableMissingAbilityIsNamed(t *testing.T) {
 }
 
 func TestTheChangesOfGroupsAreAdvisedOnlyToASystemThatHasGroups(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	// The system of the default plan can have several groups.
-	system, err := s.subject.Plan.Space()
+	system, err := harness.Space(&s.subject.Plan)
 	if err != nil {
 		t.Fatalf("describing the system of the default plan: %v", err)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
@@ -18,19 +19,19 @@ import (
 )
 
 func TestOnlyASearchThatMayRunScriptsOutlastsItsBudgetForThem(t *testing.T) {
-	withFaults := harness.DefaultPlan()
+	withFaults := plans.Default()
 	withFaults.Nemesis = []string{"kill"}
 	for name, c := range map[string]struct {
 		options Options
 		want    bool
 	}{
-		"no budget":         {Options{Plan: harness.DefaultPlan(), TriesAllRules: true}, true},
-		"a budget":          {Options{Plan: harness.DefaultPlan()}, false},
-		"a number of tests": {Options{Plan: harness.DefaultPlan(), TriesAllRules: true, Tests: 5}, false},
+		"no budget":         {Options{Plan: plans.Default(), TriesAllRules: true}, true},
+		"a budget":          {Options{Plan: plans.Default()}, false},
+		"a number of tests": {Options{Plan: plans.Default(), TriesAllRules: true, Tests: 5}, false},
 		"chosen faults":     {Options{Plan: withFaults, TriesAllRules: true}, false},
 	} {
 		c.options.Budget = time.Minute
-		if limit := newSearch(c.options).subject.Limit(); (limit > time.Minute) != c.want {
+		if limit := newSearch(harness.Runner{}, c.options).subject.Limit(); (limit > time.Minute) != c.want {
 			t.Errorf("%s: the limit is %s", name, limit)
 		}
 	}
@@ -39,7 +40,7 @@ func TestOnlyASearchThatMayRunScriptsOutlastsItsBudgetForThem(t *testing.T) {
 func TestASearchWithoutABudgetTriesAllRulesFirstAndLeavesTimeForOtherTests(t *testing.T) {
 	for perRule, wantLeft := range map[time.Duration]time.Duration{0: time.Minute, time.Minute: 30 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			tested := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+			tested := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 			tested.Budget = time.Minute
 			var out strings.Builder
 			s := newSearchOf(Options{Parallel: 1, TriesAllRules: true, Out: &out}, tested)
@@ -88,7 +89,7 @@ func TestWhichChecklistsKeepASearchFromBeingValid(t *testing.T) {
 		"a named one was missed":  {lines: append(held[:3:3], missed), named: []string{"late-vote"}, want: "late-vote"},
 		"one stayed undecided":    {lines: append(held[:3:3], missed), undecided: []string{"late-vote"}, want: "undecided"},
 	} {
-		s := calibrated(t, harness.DefaultPlan())
+		s := calibrated(t, plans.Default())
 		s.subject.TriesAllRules = !c.hasBudget
 		s.ledger.result.Rules = c.lines
 		end := s.conclusion()

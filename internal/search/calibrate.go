@@ -7,13 +7,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/sources"
@@ -58,7 +59,7 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	}
 	c.ledger.record(calm)
 	if isUntestable(calm) && ctx.Err() == nil {
-		c.ledger.tally.Obstruct(max(calm.Judgement.Status, harness.StatusUnknown), calm.Judgement.Headline)
+		c.ledger.tally.Obstruct(max(calm.Judgement.Status, rundir.StatusUnknown), calm.Judgement.Headline)
 		c.ledger.stop()
 	}
 	if ctx.Err() != nil {
@@ -89,7 +90,7 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 }
 
 // electionPlan adapts the plan of the test without faults for the tests that measure an election.
-func (c *calibrator) electionPlan(plan harness.Plan, measured results.Calibration) harness.Plan {
+func (c *calibrator) electionPlan(plan plans.Plan, measured results.Calibration) plans.Plan {
 	// With a longer timeout, the clients would wait for a paused node after the others have recovered. With a shorter
 	// one, they would give up on operations that are merely slow.
 	const latenciesPerTimeout, minTimeout = 5, 200 * time.Millisecond
@@ -197,7 +198,7 @@ func (c *calibrator) apply(measured results.Calibration) {
 // plan allows no faults. The length of the first pause is derived from start, which includes an election, and each
 // further pause is pauseGrowth times as long.
 func (c *calibrator) measureElection(
-	ctx context.Context, plan harness.Plan, start time.Duration,
+	ctx context.Context, plan plans.Plan, start time.Duration,
 ) (time.Duration, error) {
 	if plan.Nodes < subject.CalibrationNodes || c.subject.Plan.Faultless() {
 		return 0, nil
@@ -205,7 +206,7 @@ func (c *calibrator) measureElection(
 	targets := []string{schedule.Leader}
 	if !c.subject.Described.ReportsLeader && c.ledger.coverage.Elections == 0 {
 		// Neither the statuses nor the logs name the leader.
-		targets = explore.NodeNames(plan.Nodes)
+		targets = plans.NodeNames(plan.Nodes)
 	}
 	// An election can take longer than the one during the start, and a pause that is too short costs another test.
 	startWithMargin := start + start/2

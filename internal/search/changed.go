@@ -3,24 +3,20 @@ package search
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search/changes"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// ReadChanges builds the program of a search, and returns its changes. The result is nil in real time, which records no
-// coverage, and for a program whose source is not in a directory of this machine.
-func ReadChanges(ctx context.Context, o Options) (*changes.Set, error) {
-	if o.Plan.Cluster != virtual.Cluster {
+// ReadChanges returns the changes in the program of a search. The result is nil in real time, which records no coverage,
+// and for a program whose source is not in a directory of this machine.
+func ReadChanges(ctx context.Context, described trial.Description, o Options) (*changes.Set, error) {
+	if o.Plan.Cluster != plans.Virtual {
 		return nil, nil
-	}
-	described, err := harness.RunOptions{Out: o.Out, Installed: true}.Describe(ctx, o.Plan)
-	if err != nil {
-		return nil, err
 	}
 	changed, err := changes.Read(ctx, described.Sources, o.Base)
 	if err != nil {
-		return nil, &harness.UsageError{Key: "--base", Value: o.Base, Reason: err.Error()}
+		return nil, &plans.UsageError{Key: "--base", Value: o.Base, Reason: err.Error()}
 	}
 	return changed, nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
@@ -141,7 +140,7 @@ const maxShrunkRuns = 24
 func (s *shrinker) compareShrunk(f *results.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
-		o, err := trial.LoadOutcome(harness.Directory(dirs[i*len(dirs)/wanted]))
+		o, err := trial.LoadOutcome(rundir.Directory(dirs[i*len(dirs)/wanted]))
 		if err != nil {
 			// A run that was cut short may lack its files.
 			continue
@@ -158,7 +157,7 @@ func (s *shrinker) compareVariants(ctx context.Context, f *results.Failure) {
 		// A checklist compares nothing; see [ledger.addToComparison].
 		return
 	}
-	original, err := trial.LoadTest(harness.Directory(f.Run.Dir))
+	original, err := trial.LoadTest(rundir.Directory(f.Run.Dir))
 	if err != nil {
 		return
 	}
@@ -290,12 +289,12 @@ func (s *shrinker) explainAll() {
 		if len(shared) == 0 {
 			continue
 		}
-		dir := harness.Directory(f.Run.Dir)
+		dir := rundir.Directory(f.Run.Dir)
 		if err := saveShared(dir, shared); err != nil {
 			s.ledger.note("what the failed tests have in common was not saved: %v", err)
 			continue
 		}
-		s.ledger.noteUnwritten(redescribe(f, dir))
+		s.ledger.noteUnwritten(redescribe(s.subject.Runner, f, dir))
 	}
 }
 
@@ -303,7 +302,7 @@ func (s *shrinker) explainAll() {
 const maxSharedLine = 200
 
 // saveShared adds events to the facts of a run, and to its title. It rewrites their log lines for display.
-func saveShared(dir harness.Directory, shared []evidence.SharedEvent) error {
+func saveShared(dir rundir.Directory, shared []evidence.SharedEvent) error {
 	facts, factsErr := rundir.LoadFacts(dir)
 	judgement, judgementErr := rundir.LoadJudgement(dir)
 	if err := errors.Join(factsErr, judgementErr); err != nil {

@@ -4,14 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"
-	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -37,10 +35,10 @@ type conclusion struct {
 // the search.
 func (c *conclusion) conclude(interrupted bool) {
 	if problem := c.ledger.storage.problem(); problem != "" {
-		c.ledger.tally.Obstruct(harness.StatusUnknown, problem)
+		c.ledger.tally.Obstruct(rundir.StatusUnknown, problem)
 	}
 	if lost := c.checksLostByChange(); len(lost) > 0 {
-		c.ledger.tally.Obstruct(harness.StatusUnknown, "The working copy has lost the checks of "+lists.And(lost)+
+		c.ledger.tally.Obstruct(rundir.StatusUnknown, "The working copy has lost the checks of "+lists.And(lost)+
 			"; to accept that, pass --require-complete=false")
 	}
 	result := &c.ledger.result
@@ -71,7 +69,7 @@ func (c *conclusion) checksLostByChange() []string {
 	if c.subject.Described.WorkingCopy == nil || c.repeatsFailure || isAccepted {
 		return nil
 	}
-	return lists.Filter(c.ledger.result.LostChecks, libraries.Judges)
+	return lists.Filter(c.ledger.result.LostChecks, c.subject.Described.Judges)
 }
 
 // save writes the files of the search, and points runs/latest to the run that a person will look at first.
@@ -96,7 +94,7 @@ func (c *conclusion) nameChangedLines(f *results.Failure) error {
 	if slices.Equal(places, f.Run.Changed) {
 		return nil
 	}
-	dir := harness.Directory(f.Run.Dir)
+	dir := rundir.Directory(f.Run.Dir)
 	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		return err
@@ -105,5 +103,5 @@ func (c *conclusion) nameChangedLines(f *results.Failure) error {
 	if err := facts.Save(dir); err != nil {
 		return err
 	}
-	return redescribe(f, dir)
+	return redescribe(c.subject.Runner, f, dir)
 }

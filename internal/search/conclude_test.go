@@ -4,8 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
@@ -16,19 +17,19 @@ func TestASearchOfAWorkingCopyThatHasLostACheckIsNotValid(t *testing.T) {
 		isRelease       bool
 		isVariant       bool
 		requireComplete *bool
-		want            harness.Status
+		want            rundir.Status
 	}{
-		"the hook of the votes":         {lost: votes, want: harness.StatusUnknown},
-		"the hook of one invariant":     {lost: "membership (I15)", want: harness.StatusUnknown},
-		"the state machines":            {lost: "the state machines", want: harness.StatusUnknown},
-		"with --require-complete":       {lost: votes, requireComplete: new(true), want: harness.StatusUnknown},
+		"the hook of the votes":         {lost: votes, want: rundir.StatusUnknown},
+		"the hook of one invariant":     {lost: "membership (I15)", want: rundir.StatusUnknown},
+		"the state machines":            {lost: "the state machines", want: rundir.StatusUnknown},
+		"with --require-complete":       {lost: votes, requireComplete: new(true), want: rundir.StatusUnknown},
 		"with --require-complete=false": {lost: votes, requireComplete: new(false)},
 		"the hook of an open bug":       {lost: "hashicorp-raft-late-snapshot"},
 		"a release that has no hooks":   {lost: "Raft's invariants", isRelease: true},
 		"the variants of a failure":     {lost: votes, isVariant: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			plan.RequireComplete = c.requireComplete
 			s := calibrated(t, plan)
 			s.options.Near = c.isVariant
@@ -39,7 +40,7 @@ func TestASearchOfAWorkingCopyThatHasLostACheckIsNotValid(t *testing.T) {
 			s.ledger.result.LostChecks = []string{c.lost}
 			s.conclusion().conclude(false /* interrupted */)
 			got := s.ledger.result
-			if harness.Status(got.Status) != c.want || strings.Contains(got.Headline, c.lost) != (c.want != harness.StatusValid) {
+			if rundir.Status(got.Status) != c.want || strings.Contains(got.Headline, c.lost) != (c.want != rundir.StatusValid) {
 				t.Errorf("the status is %d, want %d: %s", got.Status, c.want, got.Headline)
 			}
 		})

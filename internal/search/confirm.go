@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -41,7 +41,7 @@ func (r *runner) confirm(ctx context.Context) error {
 			Report:  suspect.Report(),
 		})
 		if outcome != tally.Passed {
-			r.ledger.tally.Obstruct(harness.StatusUnknown,
+			r.ledger.tally.Obstruct(rundir.StatusUnknown,
 				"The system did not answer in time, but the machine was overloaded, which may be the cause")
 			suspect.Doubt = "the machine was overloaded, which may be the cause"
 			r.ledger.keepUndecidedFailure(suspect)

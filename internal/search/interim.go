@@ -6,11 +6,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // This file publishes the result of a search while it runs, so that it can be watched, and survives a kill.
@@ -60,7 +60,7 @@ func (l *ledger) interimResult() *results.Exploration {
 	draft.Coverage = l.coverage.Coverage
 	draft.Spent = time.Since(l.subject.Started)
 	counted := l.tally
-	counted.Obstruct(harness.StatusUnknown, "The search has not ended")
+	counted.Obstruct(rundir.StatusUnknown, "The search has not ended")
 	counted.Conclude(&draft)
 	result := new(results.Exploration)
 	if data, err := json.Marshal(draft); err != nil || json.Unmarshal(data, result) != nil {

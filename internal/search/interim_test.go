@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -63,7 +63,7 @@ func TestAnUndecidedViolationIsKeptOnceAndIsNoFailure(t *testing.T) {
 	results := []checkers.Result{{Checker: "linearizability", Verdict: checkers.Invalid}}
 	for _, want := range []bool{true, false} {
 		o := &trial.Outcome{
-			Judgement: &harness.Judgement{Kind: "stale-read", Results: results}, Run: &reports.Run{Dir: t.TempDir()},
+			Judgement: &rundir.Judgement{Kind: "stale-read", Results: results}, Run: &reports.Run{Dir: t.TempDir()},
 			Ignored: true, Doubt: "the release had no time",
 		}
 		if isKept := l.keepUndecidedFailure(o); isKept != want {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -46,13 +45,13 @@ const (
 
 // OnRelease repeats the failed run of a working copy with its release, and returns a sentence that says whether the
 // bug is new. It returns "" for any other run, for one that cannot be read, or if ctx ends. Its progress goes to out.
-func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string {
+func OnRelease(ctx context.Context, runner trial.Runner, run rundir.Directory, out io.Writer) string {
 	facts, err := rundir.LoadFacts(run)
 	if err != nil || facts.WorkingCopy == nil {
 		return ""
 	}
 	failed, err := trial.LoadOutcome(run)
-	if err != nil || failed.Judgement.Status != harness.StatusInvalid {
+	if err != nil || failed.Judgement.Status != rundir.StatusInvalid {
 		return ""
 	}
 	test, err := trial.LoadTest(run)
@@ -62,7 +61,9 @@ func OnRelease(ctx context.Context, run harness.Directory, out io.Writer) string
 	failed.Test = test
 	// The runs below are removed, so the link to the latest run must point to the failed one afterwards.
 	defer rundir.LinkLatest(test.Plan.Runs, string(run))
-	s := newSearch(Options{Plan: test.Plan, Out: out})
+	ctx, end := runner.Begin(ctx, &test.Plan)
+	defer end()
+	s := newSearch(runner, Options{Plan: test.Plan, Out: out})
 	s.subject.Described.WorkingCopy = facts.WorkingCopy
 	// No verdict depends on the answer, so real processes get no extra time for a failure that looks new.
 	answer, err := s.release.findOrigin(ctx, failed, releaseVariantTime)
@@ -101,7 +102,7 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 			"the same way without that entry", answer.openBug.Title(), answer.release)
 		return
 	}
-	r.ledger.tally.Obstruct(harness.StatusUnknown, "A failure may be an open bug whose hook is lost: "+o.Title())
+	r.ledger.tally.Obstruct(rundir.StatusUnknown, "A failure may be an open bug whose hook is lost: "+o.Title())
 	if err != nil {
 		o.Doubt = "it may be an open bug whose hook is lost: " + err.Error()
 	} else {
@@ -124,6 +125,7 @@ func countAsKnown(o *trial.Outcome, entry known.Entry) {
 // in the same way as the original one.
 type origin struct {
 	recurrence.Comparison
+	runner  trial.Runner
 	release string
 	// same is the outcome of the failed test with the release.
 	same *trial.Outcome
@@ -174,6 +176,7 @@ func (o *origin) needsVariant(elapsed, suspiciousLimit time.Duration) bool {
 func (r *releaseComparison) findOrigin(
 	ctx context.Context, failed *trial.Outcome, realSuspiciousLimit time.Duration,
 ) (o origin, err error) {
+	o.runner = r.subject.Runner
 	o.release, err = r.buildRelease(ctx)
 	if err != nil {
 		return o, err
@@ -216,7 +219,7 @@ func (o *origin) addVariant(ctx context.Context, variant trial.Test, failed *tri
 		return err
 	}
 	o.Release.Add(answer)
-	own, err := variant.RunAndDiscard(ctx)
+	own, err := variant.RunAndDiscard(ctx, o.runner)
 	if err != nil {
 		return err
 	}
@@ -233,7 +236,7 @@ func (o *origin) runOnRelease(
 	ctx context.Context, t trial.Test, failed *trial.Outcome,
 ) (first *trial.Outcome, answer recurrence.Answer, err error) {
 	t.Plan.SystemVersion = o.release
-	first, err = t.RunAndDiscard(ctx)
+	first, err = t.RunAndDiscard(ctx, o.runner)
 	if err != nil {
 		return nil, answer, err
 	}
@@ -245,7 +248,7 @@ func (o *origin) runOnRelease(
 	}
 	isRecognized := func(c known.Count) bool { return !slices.Contains(unrecognized, c.Entry) }
 	t.Plan.Known = lists.Map(lists.Filter(first.Judgement.Known, isRecognized), known.Count.JSON)
-	second, err := t.RunAndDiscard(ctx)
+	second, err := t.RunAndDiscard(ctx, o.runner)
 	if err != nil {
 		return nil, answer, err
 	}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -19,7 +18,7 @@ import (
 func TestAFailureIsNewOrAnOpenBugOnlyIfTheReleaseShowsIt(t *testing.T) {
 	judged := func(verdict checkers.Verdict, met ...known.Count) *trial.Outcome {
 		results := []checkers.Result{{Checker: "linearizable", Verdict: verdict}}
-		return &trial.Outcome{Judgement: &harness.Judgement{Results: results, Known: met}, Run: new(reports.Run)}
+		return &trial.Outcome{Judgement: &rundir.Judgement{Results: results, Known: met}, Run: new(reports.Run)}
 	}
 	passed := judged(checkers.Valid)
 	metKnownFinding := judged(checkers.Valid, known.Count{Count: 1})
@@ -108,7 +107,7 @@ func TestOnlyAnEntryWhoseHookIsLostIsUnrecognized(t *testing.T) {
 	counts := lists.Map(entries, func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	panicked := histories.Event{Process: histories.Observer, F: known.LossEvent, Key: "panicked"}
 	o := &trial.Outcome{
-		Judgement: &harness.Judgement{Known: counts},
+		Judgement: &rundir.Judgement{Known: counts},
 		Facts:     rundir.Facts{Program: &rundir.Program{LostChecks: []string{"misplaced", "membership (I15)"}}},
 		Run:       &reports.Run{History: []histories.Event{panicked}},
 	}

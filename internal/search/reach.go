@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -25,7 +25,7 @@ type reach struct {
 	// settings has keys of the form NAME=VALUE.
 	settings map[string]*attempts
 	// valueSize and groups are the largest values with which a test was decided.
-	valueSize harness.Bytes
+	valueSize rundir.Bytes
 	groups    int
 	// starts says whether a cluster with some values has started without faults.
 	starts map[startValues]bool
@@ -141,14 +141,14 @@ const valueSizeDivisor = 4
 
 // narrowValueSize lowers the size of values for later tests, after an undecided test that had larger ones than any
 // decided test. The limit is not lowered below the largest size that has worked. It reports whether size was to blame.
-func (l *ledger) narrowValueSize(size harness.Bytes) bool {
+func (l *ledger) narrowValueSize(size rundir.Bytes) bool {
 	if size <= l.reach.valueSize || l.subject.Set[plankey.ValueSize] {
 		return false
 	}
 	limit := max(size/valueSizeDivisor, l.reach.valueSize)
 	l.subject.System.MaxValueSize = min(l.subject.System.MaxValueSize, int64(limit))
 	l.tally.LeaveOut(fmt.Sprintf("values above %s, after a test with %s was not decided",
-		harness.Bytes(l.subject.System.MaxValueSize), size))
+		rundir.Bytes(l.subject.System.MaxValueSize), size))
 	return true
 }
 
@@ -165,7 +165,7 @@ func (l *ledger) nameUndecidedValues() {
 		case a.decided > 0 || a.tests == 0:
 			// The value has worked, or no test counts against it.
 		case promised && a.tests >= maxUndecided:
-			l.tally.Obstruct(harness.StatusUnknown, fmt.Sprintf("None of the %d tests with %s was decided", a.tests, value))
+			l.tally.Obstruct(rundir.StatusUnknown, fmt.Sprintf("None of the %d tests with %s was decided", a.tests, value))
 		default:
 			undecided = append(undecided, value)
 		}
@@ -186,7 +186,7 @@ func (l *ledger) nameUndecidedValues() {
 
 // leaveOutPreload names a preload that the system has not accepted as left out, unless the user has asked for it. It
 // reports whether it has done so. It lowers no limit, because package drawn chooses the amounts of later tests.
-func (l *ledger) leaveOutPreload(amount harness.Bytes) bool {
+func (l *ledger) leaveOutPreload(amount rundir.Bytes) bool {
 	if l.subject.Set[plankey.Preload] {
 		return false
 	}

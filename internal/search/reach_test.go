@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -18,13 +18,13 @@ func unstarted(t *testing.T, nodes int) *trial.Outcome {
 	o := subjecttest.Ran(t, "")
 	o.Plan.Nodes = nodes
 	o.Culprit = trial.SizeCulprit
-	o.Judgement = &harness.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
+	o.Judgement = &rundir.Judgement{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}
 	return o
 }
 
 // concluded records the tests, and returns the status and the headline of the search. It adds a majority of valid
 // tests, so that the search is not unknown merely because most of its tests are undecided.
-func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status, string) {
+func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (rundir.Status, string) {
 	t.Helper()
 	s.ledger.record(subjecttest.Ran(t, ""))
 	for _, o := range tests {
@@ -32,21 +32,21 @@ func concluded(t *testing.T, s *search, tests ...*trial.Outcome) (harness.Status
 		s.ledger.record(subjecttest.Ran(t, ""))
 	}
 	s.conclusion().conclude(false)
-	return harness.Status(s.ledger.result.Status), s.ledger.result.Headline
+	return rundir.Status(s.ledger.result.Status), s.ledger.result.Headline
 }
 
 func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.T) {
 	for _, wasOverloaded := range []bool{false, true} {
 		t.Run(fmt.Sprintf("wasOverloaded=%v", wasOverloaded), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			o := unstarted(t, 1)
 			o.WasOverloaded = wasOverloaded
 			status, headline := concluded(t, s, o)
 			if isAvoided := s.subject.System.MinNodes == 2; isAvoided == wasOverloaded {
 				t.Errorf("overloaded %t: the size is avoided: %t, want %t", wasOverloaded, isAvoided, !wasOverloaded)
 			}
-			if status != harness.StatusValid {
-				t.Errorf("the status is %s, want %s", status, harness.StatusValid)
+			if status != rundir.StatusValid {
+				t.Errorf("the status is %s, want %s", status, rundir.StatusValid)
 			}
 			if got := strings.Count(headline, "of 1 node,"); got != 1 {
 				t.Errorf("the headline %q names the size %d times, want once", headline, got)
@@ -56,7 +56,7 @@ func TestASizeThatDoesNotStartIsAvoidedUnlessTheMachineWasOverloaded(t *testing.
 }
 
 func TestNothingIsLeftOutIfEveryTestPasses(t *testing.T) {
-	if _, headline := concluded(t, calibrated(t, harness.DefaultPlan())); strings.Contains(headline, "left out") {
+	if _, headline := concluded(t, calibrated(t, plans.Default())); strings.Contains(headline, "left out") {
 		t.Errorf("the headline is %q, want nothing left out", headline)
 	}
 }
@@ -76,7 +76,7 @@ func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
 		{"none starts", nil, "clusters of 7 nodes, with which no test was decided"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			// It is already known for all values whether they start, so findCulprit needs no cluster.
 			s.ledger.reach.starts = map[startValues]bool{withGroups: false, large: false, usual: false}
 			for _, values := range c.starts {
@@ -106,15 +106,15 @@ func TestAPromisedValueIsNeverAvoided(t *testing.T) {
 		value     string
 		undecided func() *trial.Outcome
 		tests     int
-		want      harness.Status
+		want      rundir.Status
 	}{
-		{value: "batch=0", undecided: withSetting, tests: 1, want: harness.StatusValid},
-		{value: "batch=0", undecided: withSetting, tests: maxUndecided, want: harness.StatusUnknown},
-		{value: "1 node", undecided: withSize, tests: 1, want: harness.StatusValid},
-		{value: "1 node", undecided: withSize, tests: maxUndecided, want: harness.StatusUnknown},
+		{value: "batch=0", undecided: withSetting, tests: 1, want: rundir.StatusValid},
+		{value: "batch=0", undecided: withSetting, tests: maxUndecided, want: rundir.StatusUnknown},
+		{value: "1 node", undecided: withSize, tests: 1, want: rundir.StatusValid},
+		{value: "1 node", undecided: withSize, tests: maxUndecided, want: rundir.StatusUnknown},
 	} {
 		t.Run(fmt.Sprintf("%s,tests=%d", c.value, c.tests), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			s.subject.System.Sizes = []int{1, 3, 5}
 			var all []*trial.Outcome
 			for range c.tests {
@@ -138,10 +138,10 @@ func TestAFailedStartTestIsAFailure(t *testing.T) {
 	o := unstarted(t, 1)
 	o.Role = trial.StartTest
 	o.AccuseOfNoStart()
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	status, _ := concluded(t, s, o)
-	if status != harness.StatusInvalid {
-		t.Fatalf("the status is %s, want %s", status, harness.StatusInvalid)
+	if status != rundir.StatusInvalid {
+		t.Fatalf("the status is %s, want %s", status, rundir.StatusInvalid)
 	}
 	if got, want := s.ledger.result.Failures[0].Title, "1 node"; !strings.HasSuffix(got, want) {
 		t.Errorf("the title is %q, want it to end in %q", got, want)
@@ -152,7 +152,7 @@ func TestValuesAreMadeSmallerOnlyIfTheHarnessWorked(t *testing.T) {
 	const size = 1 << 20
 	for _, problems := range [][]rundir.Problem{nil, {{Kind: rundir.HarnessFailed}}} {
 		t.Run(fmt.Sprintf("problems=%d", len(problems)), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			s.subject.System.MaxValueSize = size
 			o := subjecttest.Ran(t, "", checkers.Result{Checker: "statistics", Verdict: checkers.Unknown})
 			o.Plan.ValueSize = size

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -26,7 +25,7 @@ func (l *ledger) record(o *trial.Outcome) {
 	// In real time, the interruption itself can break a connection, so a loss is certain only in virtual time.
 	lostForCertain := o.Lost() && !l.subject.Timing.WallClock
 	test := o.Classify()
-	hasResult := violation != nil || o.Doubt != "" || o.Decided() || test.Obstacle.Status != harness.StatusValid
+	hasResult := violation != nil || o.Doubt != "" || o.Decided() || test.Obstacle.Status != rundir.StatusValid
 	if o.Stuck && violation == nil && !o.HasKnown() {
 		l.reportStuck(o)
 		return
@@ -46,7 +45,7 @@ func (l *ledger) record(o *trial.Outcome) {
 		return
 	}
 	if !hasReports {
-		err := o.Redraw()
+		err := o.Redraw(l.subject.Runner)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.noteUnwritten(err)
@@ -137,7 +136,7 @@ func (l *ledger) measure(o *trial.Outcome, seen observation) {
 // keep writes the reports of a run that a person may want to read, and makes it the last run that was kept.
 func (l *ledger) keep(o *trial.Outcome) {
 	l.lastRun = o.Run.Dir
-	l.noteUnwritten(o.Redraw())
+	l.noteUnwritten(o.Redraw(l.subject.Runner))
 }
 
 // noteUnwritten adds a note to the result if err, the result of writing a report, is not nil.

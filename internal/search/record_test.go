@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 )
 
 func TestASearchKeepsAndNamesTheFirstRunOfEachKindOfWarning(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	// A first run is kept as an example whatever its warnings are, so tests without warnings come first.
 	s.ledger.record(subjecttest.Ran(t, ""))
 	s.ledger.record(subjecttest.Ran(t, ""))
@@ -41,7 +41,7 @@ func TestASearchKeepsAndNamesTheFirstRunOfEachKindOfWarning(t *testing.T) {
 }
 
 func TestUndecidedTestsWithAKnownFindingDoNotHideOneWithout(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	// The same checker leaves three tests undecided. The first two have met a known finding, and the last one has not.
 	for _, findings := range []int{1, 1, 0} {
 		o := subjecttest.Ran(t, "")

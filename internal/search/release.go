@@ -12,12 +12,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -96,7 +96,7 @@ func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 	}
 	release, err := r.buildRelease(ctx)
 	if err != nil {
-		r.ledger.tally.Obstruct(harness.StatusUnknown, "The known findings may be new, because the release was not built")
+		r.ledger.tally.Obstruct(rundir.StatusUnknown, "The known findings may be new, because the release was not built")
 		r.ledger.note("%v", err)
 		return nil
 	}
@@ -186,7 +186,7 @@ func (r *releaseComparison) buildRelease(ctx context.Context) (release string, e
 	for _, version := range candidates {
 		r.ledger.say("comparing with the release %s", version)
 		plan.SystemVersion = version
-		_, err = harness.RunOptions{Out: r.out}.Describe(ctx, plan)
+		_, err = r.subject.Runner.Describe(ctx, plan, r.out)
 		if err == nil {
 			r.release = version
 			return version, nil
@@ -308,7 +308,7 @@ func (r *releaseComparison) describeComparisons(release string, took time.Durati
 		difference := fmt.Sprintf("%q occurs in %d of %s with the working copy, but in %d with the release %s",
 			c.entry.Title(), c.Copy.Failed, words.Plural(c.Variants(), "variant"), c.Release.Failed, release)
 		r.ledger.note("a finding does not count as known: %s", difference)
-		r.ledger.tally.Obstruct(harness.StatusUnknown, "A known finding may be new: "+difference)
+		r.ledger.tally.Obstruct(rundir.StatusUnknown, "A known finding may be new: "+difference)
 	}
 	r.ledger.note("the release %s failed %d of %s with known findings too; the comparison took %s, with %s of the others",
 		release, shared, words.Plural(repeated, "repeated test"), words.Duration(took),

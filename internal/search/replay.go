@@ -3,13 +3,12 @@ package search
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // replayAll runs the test of each failure again in a new process, and records in the failure whether the history was
@@ -43,7 +42,7 @@ func (s *shrinker) replayAll(ctx context.Context) {
 // They can differ because the first run shared its process with earlier tests. If new processes agree on a history that
 // fails in the same way, the failure gets such a run instead, so that its report shows what its command repeats.
 func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (replay.Comparison, error) {
-	first, err := trial.LoadOutcome(harness.Directory(f.Run.Dir))
+	first, err := trial.LoadOutcome(rundir.Directory(f.Run.Dir))
 	if err != nil {
 		return replay.Comparison{}, err
 	}
@@ -67,32 +66,31 @@ func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (repla
 	if !amongNew.Exact {
 		return comparison, nil
 	}
-	dir := harness.Directory(second.Run.Dir)
+	dir := rundir.Directory(second.Run.Dir)
 	second.Facts.Conditions = first.Facts.Conditions
 	if err := second.Facts.Save(dir); err != nil {
 		return comparison, err
 	}
-	return amongNew, redescribe(f, dir)
+	return amongNew, redescribe(s.subject.Runner, f, dir)
 }
 
 // repeatInNewProcess runs the saved plan of a run that a checker has failed, and compares the new run with it.
 func (s *shrinker) repeatInNewProcess(ctx context.Context, failed *trial.Outcome, checker string) (
 	*trial.Outcome, replay.Comparison, error,
 ) {
-	saved, err := trial.LoadTest(harness.Directory(failed.Run.Dir))
+	saved, err := trial.LoadTest(rundir.Directory(failed.Run.Dir))
 	if err != nil {
 		return nil, replay.Comparison{}, err
 	}
 	saved.Plan.Runs = s.subject.Plan.Runs
-	// The simulators of earlier tests are ended, so that this run gets a new process.
-	virtual.EndSimulators()
-	result, err := trial.RunOptions.Run(ctx, saved.Plan)
+	saved.NeedsNewProcess = true
+	result, err := s.subject.Runner.Run(ctx, saved)
 	if err != nil {
 		return nil, replay.Comparison{}, err
 	}
-	again, err := trial.LoadOutcome(harness.Directory(result.Report.Dir))
+	again, err := trial.LoadOutcome(rundir.Directory(result.Run.Dir))
 	if err != nil {
-		discard(result.Report.Dir)
+		discard(result.Run.Dir)
 		return nil, replay.Comparison{}, err
 	}
 	failsAgain := tally.ViolationOf(result.Judgement, []string{checker}) != nil

@@ -9,17 +9,19 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/aside"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // noBudget is the budget of the rules if the user has set none. No checklist takes that long.
@@ -28,16 +30,16 @@ const noBudget = 24 * time.Hour
 // Rules is like [Run], but runs only the scripts of some rules of Raft, each once and within RulesBudget. A name
 // selects a rule or a topic, and without names all rules run. The scripts choose the faults, the workload and the
 // number of nodes, whatever the plan has.
-func Rules(ctx context.Context, o Options, names []string) (*results.Exploration, error) {
+func Rules(ctx context.Context, runner trial.Runner, o Options, names []string) (*results.Exploration, error) {
 	selected, err := selectRules(names)
 	if err != nil {
 		return nil, err
 	}
 	o.namedRules = names
-	return runRules(ctx, o, selected)
+	return runRules(ctx, runner, o, selected)
 }
 
-// CheckRuleNames returns the [harness.UsageError] that [Rules] would return for some names, or nil.
+// CheckRuleNames returns the [plans.UsageError] that [Rules] would return for some names, or nil.
 func CheckRuleNames(names []string) error {
 	_, err := selectRules(names)
 	return err
@@ -45,21 +47,24 @@ func CheckRuleNames(names []string) error {
 
 // runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil, because nil
 // stands for a search with drawn tests.
-func runRules(ctx context.Context, o Options, selected []rules.Rule) (*results.Exploration, error) {
-	// The keys that the scripts choose themselves no longer count as fixed by the user.
-	set := o.Plan.Given()
-	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
-		return key == plankey.Nodes || key.Is(plankey.ExcludesScripts)
-	})
-	o.Plan = o.Plan.WithGiven(set)
-	o.Plan.Nemesis = harness.DefaultPlan().Nemesis
-	o.Plan.Workload = o.Plan.DefaultWorkload()
-	o.Plan.Schedule = ""
-	o.Plan.UpgradeTo = ""
+func runRules(ctx context.Context, runner trial.Runner, o Options, selected []rules.Rule) (*results.Exploration, error) {
 	o.Budget = cmp.Or(o.RulesBudget, noBudget)
 	o.Collect = true
 	o.onlyRules = selected
-	return Run(ctx, o)
+	return Run(ctx, runner, o)
+}
+
+// planOfRules returns a plan in which the keys that the scripts choose have their defaults, and do not count as given.
+func planOfRules(plan plans.Plan) plans.Plan {
+	set := plan.Given()
+	maps.DeleteFunc(set, func(key *plankey.Key, _ bool) bool {
+		return key == plankey.Nodes || key.Is(plankey.ExcludesScripts)
+	})
+	plan.Nemesis = plans.Default().Nemesis
+	plan.Workload = plan.DefaultWorkload()
+	plan.Schedule = ""
+	plan.UpgradeTo = ""
+	return plan.WithGiven(set)
 }
 
 // selectRules returns the rules that have one of the names as their name or topic, or all rules if there are no names.
@@ -77,7 +82,7 @@ func selectRules(names []string) ([]rules.Rule, error) {
 		if meant, found := mistakes.Nearest(name, valid); found {
 			reason += fmt.Sprintf("; did you mean %q?", meant)
 		}
-		return nil, &harness.UsageError{Reason: reason}
+		return nil, &plans.UsageError{Reason: reason}
 	}
 	return lists.Filter(rules.All, func(rule rules.Rule) bool {
 		return len(names) == 0 || slices.Contains(names, rule.Name) || slices.Contains(names, rule.Topic)
@@ -117,7 +122,7 @@ func (c *conclusion) concludeRules() {
 		return
 	}
 	if reason := c.whyRulesFallShort(); reason != "" {
-		c.ledger.tally.Obstruct(harness.StatusUnknown, reason)
+		c.ledger.tally.Obstruct(rundir.StatusUnknown, reason)
 	}
 }
 
@@ -184,12 +189,12 @@ func (c *conclusion) summarizeRules() {
 	result.Budget = 0
 	result.Advice = nil
 	result.Coverage.Untested = nil
-	if result.Status == int(harness.StatusValid) || result.Rules.Count(results.RuleViolated) > 0 {
+	if result.Status == int(rundir.StatusValid) || result.Rules.Count(results.RuleViolated) > 0 {
 		result.Headline = result.Rules.String()
 	} else {
 		result.Headline += "; " + result.Rules.String()
 	}
-	if result.Status == int(harness.StatusValid) && len(result.SetAside) > 0 {
+	if result.Status == int(rundir.StatusValid) && len(result.SetAside) > 0 {
 		result.Headline += "; " + aside.Describe(result.SetAside)
 	}
 	result.Headline += result.Rules.Omissions(faultspec.MachineLacks, faultspec.ClusterLacks, faultspec.SystemLacks)

@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/aside"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -35,7 +36,7 @@ func TestAMisspelledRuleGetsASuggestion(t *testing.T) {
 }
 
 func TestABugViolatesOneRuleAndBlocksTheOthers(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	s.subject.OnlyRules = rules.All
 	// "blocked" has the symptom of "simple", but in more circumstances. "outside" has failed outside of its situation.
 	for _, f := range []scriptFailure{
@@ -98,9 +99,9 @@ func TestAnEarlyScriptRunsAgainIfItsLimitsMayExplainItsResult(t *testing.T) {
 func TestFewReachedRulesAreUnknown(t *testing.T) {
 	// Three rules must hold for each one that was not reached. Of the three other lines, only the first counts as not
 	// reached, because the second does not apply, and the system lacks something for the third.
-	for held, want := range map[int]harness.Status{2: harness.StatusUnknown, 3: harness.StatusValid} {
+	for held, want := range map[int]rundir.Status{2: rundir.StatusUnknown, 3: rundir.StatusValid} {
 		t.Run(fmt.Sprintf("held=%v", held), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			s.subject.OnlyRules = rules.All
 			s.ledger.result.OnlyRules = true
 			s.ledger.tally.Add(tally.Passed, held)
@@ -117,11 +118,11 @@ func TestFewReachedRulesAreUnknown(t *testing.T) {
 
 func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 	const habit = "values vanish, also without faults"
-	for why, want := range map[string]harness.Status{
-		aside.Prefix + habit: harness.StatusValid, "it needs `data`": harness.StatusUnknown,
+	for why, want := range map[string]rundir.Status{
+		aside.Prefix + habit: rundir.StatusValid, "it needs `data`": rundir.StatusUnknown,
 	} {
 		t.Run(why, func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			s.subject.OnlyRules = rules.All
 			s.ledger.tally.Add(tally.Passed, 1)
 			s.ledger.tally.Heed(tally.Test{SetAside: []string{habit}})
@@ -134,10 +135,10 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 			s.conclusion().concludeRules()
 			s.ledger.tally.Conclude(&s.ledger.result)
 			s.conclusion().summarizeRules()
-			if got := harness.Status(s.ledger.result.Status); got != want {
+			if got := rundir.Status(s.ledger.result.Status); got != want {
 				t.Errorf("the status is %s, want %s", got, want)
 			}
-			wantsNamed := want == harness.StatusValid
+			wantsNamed := want == rundir.StatusValid
 			if got := s.ledger.result.Headline; strings.Contains(got, habit) != wantsNamed {
 				t.Errorf("the headline is %q, want %q in it: %t", got, habit, wantsNamed)
 			}

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/clock"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -81,26 +81,22 @@ func (r *runner) runUnsettled(ctx context.Context, t trial.Test) (o *trial.Outco
 	const maxSearchName = 80
 	t.Plan.Name = fmt.Sprintf("%.*s-%d", maxSearchName, r.subject.Plan.Name, cmp.Or(t.Number, t.Plan.Seed))
 	t.Plan.IgnoreIndexes = t.Plan.IgnoreIndexes || r.ignoresIndexes.Load()
-	o = &trial.Outcome{Test: t, By: r.by}
 	began := time.Now()
 	overloaded := r.lateness.Watch()
 	ctx, stopWatching := r.watchStall(ctx)
 	defer stopWatching()
-	result, err := t.Options().Run(ctx, t.Plan)
+	o, err = r.subject.Runner.Run(ctx, t)
 	// A violation counts in spite of an error, such as a verdict that could not be saved.
-	isInvalid := result.Judgement != nil && result.Judgement.Status == harness.StatusInvalid
+	isInvalid := o != nil && o.Judgement.Status == rundir.StatusInvalid
 	if err != nil && !isInvalid {
 		return nil, fmt.Errorf("run the test with the seed %d: %w", t.Plan.Seed, err)
 	}
-	if result.HasNewLimits {
+	if o.HasNewLimits {
 		// The run has gone without something that the search takes for available, so it is not the test that was drawn.
-		discard(result.Report.Dir)
+		discard(o.Run.Dir)
 		return nil, errOutdated
 	}
-	o.Judgement = result.Judgement
-	o.Run = result.Report
-	o.Facts = result.Facts
-	o.Code = result.Code
+	o.By = r.by
 	o.Took = time.Since(began)
 	o.WasOverloaded = r.subject.Timing.WallClock && overloaded()
 	o.Interrupted = ctx.Err() != nil

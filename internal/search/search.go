@@ -10,8 +10,8 @@
 // procedure, such as sending a snapshot, at one of its stages. The calibration is the first tests, which measure the
 // system.
 //
-// The table in turns.go gives the sources their shares. Packages trial, subject and sources describe real runs. The
-// other subpackages do not import harness, so package simulation, which runs inside go test, can use them too.
+// The table in turns.go gives the sources their shares. A search knows its system only through a plan and a
+// [trial.Runner], so the same one serves programs and the nodes of a Go test.
 package search
 
 import (
@@ -25,11 +25,9 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -50,7 +48,7 @@ import (
 type Options struct {
 	// Plan names the system and the cluster. The seeds of all tests follow from its seed, and all tests keep the
 	// values that the user has given.
-	Plan harness.Plan
+	Plan plans.Plan
 
 	// Budget is the time for the calibration and the tests. Building the system does not count.
 	Budget time.Duration
@@ -134,16 +132,17 @@ type search struct {
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
 // in <runs>/explore. An error means that the search could not begin, continue or be recorded. After a violation such an
 // error is only a note of the result, because the violation counts.
-func Run(ctx context.Context, o Options) (*results.Exploration, error) {
+func Run(ctx context.Context, runner trial.Runner, o Options) (*results.Exploration, error) {
 	if _, known := rules.Named(o.Rule); o.Rule != "" && !known {
-		return nil, harness.InvalidValue("rule", o.Rule, "a rule of checker rules --list")
+		return nil, plans.InvalidValue("rule", o.Rule, "a rule of checker rules --list")
 	}
-	ctx, stopAgent := sharedagent.With(ctx)
-	defer stopAgent()
-	ctx, releaseFiles := build.PinFiles(ctx)
-	defer releaseFiles()
+	ctx, end := runner.Begin(ctx, &o.Plan)
+	defer end()
+	if o.onlyRules != nil {
+		o.Plan = planOfRules(o.Plan)
+	}
 	for {
-		result, err := runOnce(ctx, o)
+		result, err := runOnce(ctx, runner, o)
 		if !errors.Is(err, errOutdated) {
 			return result, err
 		}
@@ -155,12 +154,12 @@ func Run(ctx context.Context, o Options) (*results.Exploration, error) {
 var errOutdated = errors.New("the nodes do not start with everything for which the tests were drawn")
 
 // runOnce runs a search from its beginning to its saved result.
-func runOnce(ctx context.Context, o Options) (*results.Exploration, error) {
-	s, err := openSearch(ctx, o)
+func runOnce(ctx context.Context, runner trial.Runner, o Options) (*results.Exploration, error) {
+	s, err := openSearch(ctx, runner, o)
 	if err != nil {
 		return nil, err
 	}
-	defer harness.Directory(s.ledger.result.Dir).Lock()()
+	defer rundir.Directory(s.ledger.result.Dir).Lock()()
 	s.ledger.publishInterim()
 	// Many short tests allocate much and keep little, so the garbage collector can run less often.
 	const gcPercent = 400
@@ -275,7 +274,7 @@ func (s *search) finish(ctx context.Context, ended error) (*results.Exploration,
 	shrinking.explainAll()
 	for i, f := range s.ledger.result.Failures {
 		if f.Release == "" {
-			s.ledger.result.Failures[i].Release = OnRelease(ctx, harness.Directory(f.Run.Dir), s.options.Out)
+			s.ledger.result.Failures[i].Release = OnRelease(ctx, s.subject.Runner, rundir.Directory(f.Run.Dir), s.options.Out)
 		}
 	}
 	return &s.ledger.result, s.ledger.tally.Absorb(&s.ledger.result, c.save())
@@ -287,15 +286,15 @@ func (s *search) finish(ctx context.Context, ended error) (*results.Exploration,
 const judgedPerProcessor = 4
 
 // newSearch returns a search for the plan of the options. It chooses a seed if the plan has none, and builds nothing.
-func newSearch(o Options) *search {
-	o.Plan.KeepSystemFile()
+func newSearch(runner trial.Runner, o Options) *search {
 	set := o.Plan.Given()
-	if o.Plan.SystemReadyLimit() > 0 {
+	if o.Plan.File().ReadyLimit > 0 {
 		// The calibration must not replace a limit of the system file.
 		set = set.With(plankey.ReadyLimit)
 	}
-	o.Plan.Seed = cmp.Or(o.Plan.Seed, harness.NewSeed())
+	o.Plan.Seed = cmp.Or(o.Plan.Seed, plans.NewSeed())
 	return newSearchOf(o, &subject.Subject{
+		Runner:    runner,
 		Plan:      o.Plan,
 		Set:       set,
 		Timing:    subject.TimingOf(o.Plan.Cluster),
@@ -364,23 +363,20 @@ func (s *search) concurrency() (least int, followsLoad bool) {
 }
 
 // openSearch builds the system and creates the directory of the search.
-func openSearch(ctx context.Context, o Options) (s *search, err error) {
-	s = newSearch(o)
-	s.subject.Described, err = harness.RunOptions{Out: o.Out}.Describe(ctx, s.subject.Plan)
+func openSearch(ctx context.Context, runner trial.Runner, o Options) (s *search, err error) {
+	s = newSearch(runner, o)
+	s.subject.Described, err = runner.Describe(ctx, s.subject.Plan, o.Out)
 	if err != nil {
 		return nil, err
 	}
-	s.subject.System, err = s.subject.Plan.Space()
-	if err != nil {
-		return nil, err
-	}
+	s.subject.System = s.subject.Described.Space
 	if err := s.subject.UseDeclaredSizes(); err != nil {
 		return nil, err
 	}
 	if err := s.subject.CheckFaults(); err != nil {
 		return nil, err
 	}
-	s.changed, err = ReadChanges(ctx, s.options)
+	s.changed, err = ReadChanges(ctx, s.subject.Described, o)
 	if err != nil {
 		return nil, err
 	}
@@ -426,7 +422,7 @@ func (s *search) beginResult(ctx context.Context) (err error) {
 
 // SourceOf returns the directory in which a plan has its working copy or its system file. It returns "" for a built-in
 // system in a released version.
-func SourceOf(plan *harness.Plan) string {
+func SourceOf(plan *plans.Plan) string {
 	switch {
 	case workcopy.Is(plan.SystemVersion):
 		return plan.SystemVersion
@@ -437,7 +433,7 @@ func SourceOf(plan *harness.Plan) string {
 }
 
 // HeadOf returns what is checked out in the directory of [SourceOf], or nothing if there is none.
-func HeadOf(ctx context.Context, plan *harness.Plan) workcopy.Head {
+func HeadOf(ctx context.Context, plan *plans.Plan) workcopy.Head {
 	if source := SourceOf(plan); source != "" {
 		return workcopy.HeadOf(ctx, source)
 	}

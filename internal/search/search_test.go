@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -69,11 +70,11 @@ func TestTheVerdictOfASearch(t *testing.T) {
 	excused := invalid("linearizability")
 	excused.Beyond = "amnesia"
 	crash := subjecttest.Ran(t, "crash", invalid("exits"))
-	const valid, unknown, broken = harness.StatusValid, harness.StatusUnknown, harness.StatusFailed
+	const valid, unknown, broken = rundir.StatusValid, rundir.StatusUnknown, rundir.StatusFailed
 	type tests = []*trial.Outcome
 	for name, c := range map[string]struct {
 		tests tests
-		want  harness.Status
+		want  rundir.Status
 	}{
 		"a decided test with a fault":  {tests{passed()}, valid},
 		"no test":                      {nil, unknown},
@@ -84,7 +85,7 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"a lost host":                  {tests{passed(), passed(), failed(rundir.HostLost)}, broken},
 		"a failure of the harness":     {tests{passed(), passed(), failed(rundir.HarnessFailed)}, broken},
 		"a node that failed":           {tests{passed(), passed(), failed(rundir.NodeFailed)}, valid},
-		"a violation and a lost host":  {tests{failed(rundir.HostLost), crash}, harness.StatusInvalid},
+		"a violation and a lost host":  {tests{failed(rundir.HostLost), crash}, rundir.StatusInvalid},
 		"an excused violation":         {tests{passed(), passed(), subjecttest.Ran(t, "stale-read", excused)}, unknown},
 		"no recovery under overload":   {tests{overloaded("no-recovery", invalid("liveness"))}, unknown},
 		"a partition of unused links":  {tests{passed(), passed(), bypassedPartition}, unknown},
@@ -94,14 +95,14 @@ func TestTheVerdictOfASearch(t *testing.T) {
 		"a mistake in the system file": {tests{passed(), passed(), mistaken}, unknown},
 		"a killed node that answers":   {tests{passed(), passed(), escapedKill}, unknown},
 		"no recovery": {
-			tests{subjecttest.Ran(t, "no-recovery", invalid("liveness"))}, harness.StatusInvalid,
+			tests{subjecttest.Ran(t, "no-recovery", invalid("liveness"))}, rundir.StatusInvalid,
 		},
 		"no recovery and a crash under overload": {
-			tests{overloaded("crash", invalid("liveness"), invalid("exits"))}, harness.StatusInvalid,
+			tests{overloaded("crash", invalid("liveness"), invalid("exits"))}, rundir.StatusInvalid,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			for _, o := range c.tests {
 				s.ledger.record(o)
 			}
@@ -114,16 +115,16 @@ func TestTheVerdictOfASearch(t *testing.T) {
 }
 
 func TestAnInterruptedSearchIsUnknown(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	s.ledger.record(subjecttest.Ran(t, ""))
 	s.conclusion().conclude(true)
-	if s.ledger.result.Status != int(harness.StatusUnknown) {
+	if s.ledger.result.Status != int(rundir.StatusUnknown) {
 		t.Errorf("got %s (%s), want unknown", s.ledger.result.Verdict, s.ledger.result.Headline)
 	}
 }
 
 func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	suspect := subjecttest.Ran(t, "no-recovery", invalid("liveness"))
 	suspect.WasOverloaded = true
 	for _, o := range []*trial.Outcome{subjecttest.Ran(t, ""), subjecttest.Ran(t, ""), suspect} {
@@ -136,8 +137,8 @@ func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.conclusion().conclude(false)
-	if got := harness.Status(s.ledger.result.Status); got != harness.StatusUnknown {
-		t.Errorf("the status is %s, want %s", got, harness.StatusUnknown)
+	if got := rundir.Status(s.ledger.result.Status); got != rundir.StatusUnknown {
+		t.Errorf("the status is %s, want %s", got, rundir.StatusUnknown)
 	}
 	if !files.Exists(suspect.Run.Dir) {
 		t.Error("the run of the suspect was removed, want it kept")
@@ -147,7 +148,7 @@ func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 	for _, ended := range []error{nil, errors.New("the disk is full")} {
 		t.Run(fmt.Sprintf("ended=%v", ended), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			s.subject.Plan.Runs = t.TempDir()
 			// The directory does not exist, so the result cannot be saved either.
 			s.ledger.result.Dir = filepath.Join(s.subject.Plan.Runs, "gone", "away")
@@ -160,8 +161,8 @@ func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 			if err != nil {
 				t.Fatalf("with a violation the error is %v, want none", err)
 			}
-			if got := harness.Status(result.Status); got != harness.StatusInvalid {
-				t.Errorf("the status is %s, want %s", got, harness.StatusInvalid)
+			if got := rundir.Status(result.Status); got != rundir.StatusInvalid {
+				t.Errorf("the status is %s, want %s", got, rundir.StatusInvalid)
 			}
 			if len(result.Notes) == 0 {
 				t.Error("the result has no notes, want one about the error")
@@ -171,9 +172,9 @@ func TestAViolationCountsInSpiteOfALaterError(t *testing.T) {
 }
 
 func TestANodeThatASimulationHasLostCountsInAnInterruptedTest(t *testing.T) {
-	for cluster, want := range map[string]harness.Status{"local": harness.StatusValid, "virtual": harness.StatusFailed} {
+	for cluster, want := range map[string]rundir.Status{"local": rundir.StatusValid, "virtual": rundir.StatusFailed} {
 		t.Run(cluster, func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			plan.Cluster = cluster
 			s := calibrated(t, plan)
 			last := subjecttest.Ran(t, "")
@@ -188,14 +189,14 @@ func TestANodeThatASimulationHasLostCountsInAnInterruptedTest(t *testing.T) {
 
 func TestANamedFaultMustTakeEffect(t *testing.T) {
 	// Only a kill takes effect in the test that is recorded.
-	for named, want := range map[string]harness.Status{"kill": harness.StatusValid, "kill,clock": harness.StatusUnknown} {
+	for named, want := range map[string]rundir.Status{"kill": rundir.StatusValid, "kill,clock": rundir.StatusUnknown} {
 		t.Run(named, func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			plan.Nemesis = strings.Split(named, ",")
 			s := calibrated(t, plan)
 			s.ledger.record(subjecttest.Ran(t, ""))
 			s.conclusion().conclude(false)
-			if got := harness.Status(s.ledger.result.Status); got != want {
+			if got := rundir.Status(s.ledger.result.Status); got != want {
 				t.Errorf("the status is %s (%s), want %s", got, s.ledger.result.Headline, want)
 			}
 		})
@@ -211,7 +212,7 @@ func testsOfEachFailure(s *search) (tests []int) {
 }
 
 func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	s.ledger.collects = true
 	var kept []bool
 	for _, o := range []*trial.Outcome{
@@ -235,7 +236,7 @@ func TestOnlyTheFirstRunOfEachKindIsKept(t *testing.T) {
 func TestAViolationStopsASearchUnlessItCollectsFailures(t *testing.T) {
 	for collects, want := range map[bool]int{false: 1, true: 0} {
 		t.Run(fmt.Sprintf("collects=%v", collects), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			stops := 0
 			s.ledger.collects = collects
 			s.ledger.stop = func() { stops++ }
@@ -248,7 +249,7 @@ func TestAViolationStopsASearchUnlessItCollectsFailures(t *testing.T) {
 }
 
 func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	// The first two messages differ only in a number, so they are one failure.
 	lines := []string{"panic: index 7 is compacted", "panic: index 12 is compacted", "panic: term 3 went back"}
 	for _, line := range lines {
@@ -262,7 +263,7 @@ func TestCrashesWithDifferentMessagesAreDifferentFailures(t *testing.T) {
 }
 
 func TestOnlyTheNamedCheckersCount(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	crash := subjecttest.Ran(t, "crash", invalid("exits"))
 	both := subjecttest.Ran(t, "watch", invalid("exits"), invalid("watch"))
 	for _, o := range []*trial.Outcome{crash, both} {
@@ -279,7 +280,7 @@ func TestOnlyTheNamedCheckersCount(t *testing.T) {
 }
 
 func TestAnIgnoredViolationIsUndecidedAndNarrowsNothing(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	const size = 1 << 20
 	s.subject.System.MaxValueSize = size
 	other := subjecttest.Ran(t, "crash", invalid("exits"))
@@ -426,7 +427,7 @@ func TestALineHasTheFewestCausesThatWereSeenAndAStartIsNone(t *testing.T) {
 }
 
 func TestTheFirstAccidentOfEachKindIsNotedWithItsCause(t *testing.T) {
-	s := newSearch(Options{Plan: harness.DefaultPlan()})
+	s := newSearch(harness.Runner{}, Options{Plan: plans.Default()})
 	for _, accident := range []struct{ kind, cause string }{
 		{"Lost", "n1 is silent"},
 		{"Lost", "n2 is silent"},

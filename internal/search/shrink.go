@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -74,7 +73,6 @@ func (s *shrinker) shrinkAndCompare(ctx context.Context, f *results.Failure, bud
 		Runs:       s.subject.Plan.Runs,
 		Checker:    f.Checker,
 		Parallel:   s.parallel,
-		Each:       trial.RunOptions,
 	}
 	if s.ledger.timedCheckers[f.Checker] && s.subject.Timing.WallClock {
 		// The load of other runs could make a smaller test fail.
@@ -121,7 +119,7 @@ const seeTroubleshooting = "; see " + reports.Troubleshooting
 // replaceWithSmallest replaces the run of a failure by the smallest one that fails. It returns a text that says how the
 // repetitions went, which is empty if ctx ended before they had a result.
 func (s *shrinker) replaceWithSmallest(ctx context.Context, f *results.Failure, options shrink.Options) string {
-	smallest, err := shrink.Run(ctx, harness.Directory(f.Run.Dir), options, indented{s.ledger.line})
+	smallest, err := shrink.Run(ctx, s.subject.Runner, rundir.Directory(f.Run.Dir), options, indented{s.ledger.line})
 	if smallest == nil && ctx.Err() != nil {
 		return ""
 	}
@@ -134,7 +132,7 @@ func (s *shrinker) replaceWithSmallest(ctx context.Context, f *results.Failure, 
 	if smallest.Otherwise != "" {
 		return "it failed again only in another way, so it was not made smaller: " + mask.Lines(smallest.Otherwise)
 	}
-	if err := redescribe(f, harness.Directory(filepath.Dir(smallest.Report))); err != nil {
+	if err := redescribe(s.subject.Runner, f, rundir.Directory(filepath.Dir(smallest.Report))); err != nil {
 		return mask.Lines(err.Error())
 	}
 	f.Before = smallest.Before.String()
@@ -150,8 +148,8 @@ func (s *shrinker) replaceWithSmallest(ctx context.Context, f *results.Failure, 
 }
 
 // redescribe writes the reports of a run again, and makes it the one that shows a failure.
-func redescribe(f *results.Failure, dir harness.Directory) error {
-	judgement, run, err := harness.Redraw(dir)
+func redescribe(runner trial.Runner, f *results.Failure, dir rundir.Directory) error {
+	judgement, run, err := runner.Redraw(dir)
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/activity"
@@ -132,7 +131,7 @@ func (l *ledger) reportStuck(o *trial.Outcome) {
 	}
 	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.Took), o.Run.Command)
 	l.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
-	l.tally.Obstruct(harness.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
+	l.tally.Obstruct(rundir.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
 	l.tally.Add(tally.Undecided, 1)
 	tally.CollectUndecided(&l.result, results.Undecided{
 		Reason:  "still stuck",

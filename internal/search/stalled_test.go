@@ -9,8 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/activity"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -171,9 +172,9 @@ func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 }
 
 func TestASearchIsNotValidIfATestWasStillStuck(t *testing.T) {
-	for stuck, want := range map[bool]harness.Status{false: harness.StatusValid, true: harness.StatusUnknown} {
+	for stuck, want := range map[bool]rundir.Status{false: rundir.StatusValid, true: rundir.StatusUnknown} {
 		t.Run(fmt.Sprintf("stuck=%v", stuck), func(t *testing.T) {
-			s := calibrated(t, harness.DefaultPlan())
+			s := calibrated(t, plans.Default())
 			// The search needs a majority of decided tests, so that only the last test can keep it from being valid.
 			for range 5 {
 				s.ledger.record(subjecttest.Ran(t, ""))

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -83,8 +83,8 @@ type startValues struct {
 
 // firstThatStarts returns the first of the plans whose cluster starts. It returns nil if none does, or if ctx has
 // ended. The result for the same values is remembered, so they are tried only once.
-func (r *runner) firstThatStarts(ctx context.Context, plans ...*harness.Plan) (*harness.Plan, error) {
-	for _, plan := range plans {
+func (r *runner) firstThatStarts(ctx context.Context, candidates ...*plans.Plan) (*plans.Plan, error) {
+	for _, plan := range candidates {
 		values := startValues{sizeAndSettings: trial.ValuesOf(plan), groups: plan.Groups}
 		r.ledger.mu.Lock()
 		starts, known := r.ledger.reach.starts[values]
@@ -115,7 +115,7 @@ const startPatience = 2
 
 // testStart starts a cluster without faults, and records a failure if it does not start. In real time it gets a
 // second attempt. The same values are tested only once.
-func (r *runner) testStart(ctx context.Context, plan harness.Plan) error {
+func (r *runner) testStart(ctx context.Context, plan plans.Plan) error {
 	if _, isTested := r.startTests.LoadOrStore(trial.ValuesOf(&plan), true); isTested {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
@@ -68,7 +69,7 @@ func TestEachSourceStartsATestWhenItsTurnIsDueAndItHasOne(t *testing.T) {
 		main:      []turn{{source: preferred, isDue: oneIn(2)}, {source: fallback, isDue: always}},
 		extra:     []turn{{source: extra, isDue: afterRounds(func() int { return 3 })}},
 	}
-	d := withoutCluster(t, calibrated(t, harness.DefaultPlan()))
+	d := withoutCluster(t, calibrated(t, plans.Default()))
 	// The phase is given twice, to show that a source reports only once even if several phases have it.
 	if err := d.run(t.Context(), t.Context(), p, p); err != nil {
 		t.Fatal(err)
@@ -97,7 +98,7 @@ func TestNoScriptBeginsThatTheBudgetWouldEnd(t *testing.T) {
 	// One election takes the whole budget. That matters only in real time, because simulated time costs no budget.
 	for cluster, wantsTests := range map[string]bool{"local": false, "virtual": true} {
 		t.Run(cluster, func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			plan.Cluster = cluster
 			s := calibrated(t, plan)
 			s.subject.System.Election = s.subject.Budget
@@ -118,7 +119,7 @@ func TestNoScriptBeginsThatTheBudgetWouldEnd(t *testing.T) {
 }
 
 func TestTheDrawnTestsBetweenTheRulesBecomeRarer(t *testing.T) {
-	d := calibrated(t, harness.DefaultPlan()).driver
+	d := calibrated(t, plans.Default()).driver
 	var rounds []int
 	for round := range 50 {
 		if d.isDrawnTestDue(round, len(rounds)) {
@@ -142,7 +143,7 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("isOver=%v", c.isOver), func(t *testing.T) {
 			const isDurable = true
-			tested := subjecttest.Calibrated(harness.DefaultPlan(), isDurable)
+			tested := subjecttest.Calibrated(harness.Runner{}, plans.Default(), isDurable)
 			tested.OnlyRules = rules.All[:2]
 			var out strings.Builder
 			s := newSearchOf(Options{Parallel: 1, Out: &out}, tested)
@@ -175,7 +176,7 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 }
 
 func TestTheShareOfTheRulesGrowsWithTheBudgetWithoutAJump(t *testing.T) {
-	s := calibrated(t, harness.DefaultPlan())
+	s := calibrated(t, plans.Default())
 	last := 1
 	for s.subject.Budget = time.Second; s.subject.Budget <= time.Minute; s.subject.Budget += time.Second {
 		share := s.driver.rulesPerDrawnTest()

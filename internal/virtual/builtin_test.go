@@ -92,16 +92,16 @@ func TestTheAdapterOfAUserRunsInVirtualTime(t *testing.T) {
 func TestOnlyASystemWithoutGoSourceNeedsTheSupervisor(t *testing.T) {
 	for system, want := range map[string]bool{"zookeeper": true, "rqlite": true, "ovsdb": true, "etcd": false} {
 		plan := builtInPlan(t, system)
-		if plan.NeedsSupervisor() != want {
+		if harness.NeedsSupervisor(&plan) != want {
 			t.Errorf("%s needs the supervisor: %t", system, !want)
 		}
 	}
 	plan := builtInPlan(t, "etcd")
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		t.Error(err)
 	}
 	plan.NodeBinary = os.Args[0]
-	if !plan.NeedsSupervisor() {
+	if !harness.NeedsSupervisor(&plan) {
 		t.Error("a program that was built before would be replaced by the source of its system")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/search"
 )
@@ -115,7 +116,7 @@ func TestASearchNamesExactlyTheChangedLinesThatDidNotRun(t *testing.T) {
 	}
 	plan := virtualPlan(t, filepath.Join(module, "store.yaml"))
 	plan.Seed, plan.Nemesis = 1, []string{"kill"}
-	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 2})
+	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 2})
 	if err != nil || result.Status != 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}

@@ -19,9 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Cluster is the kind of cluster in the plan of a simulated program.
-const Cluster = "virtual"
-
 // Job is one run. Its times are virtual, and its paths are absolute.
 type Job struct {
 	probe.Plan

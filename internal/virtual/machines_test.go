@@ -30,6 +30,7 @@ func withRestart(t *testing.T, plan harness.Plan, nodes int) (status harness.Sta
 	plan.Rate = 100
 	plan.TimeLimit = 10 * time.Second
 	plan.LibrarySnapshots = 20
+	harness.KeepSystemFile(&plan)
 	plan.Workload = plan.DefaultWorkload()
 	faults := schedule.Schedule{Steps: []schedule.Step{
 		{At: 3 * time.Second, Duration: time.Second, Fault: "kill", Target: target},

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -20,7 +21,7 @@ import (
 func referencePlan(t *testing.T) harness.Plan {
 	t.Cleanup(virtual.EndSimulators)
 	plan := harness.DefaultPlan()
-	plan.Cluster, plan.Seed, plan.Runs = virtual.Cluster, 1, t.TempDir()
+	plan.Cluster, plan.Seed, plan.Runs = plans.Virtual, 1, t.TempDir()
 	return plan
 }
 
@@ -66,7 +67,7 @@ func TestASearchPlaysOnlyTheScriptThatItIsGiven(t *testing.T) {
 	testenv.Slow(t)
 	const rule = "vote-for-newer-log"
 	o := search.Options{Plan: referencePlan(t), Budget: time.Hour, Tests: 2, Rule: rule}
-	found, err := search.Run(t.Context(), o)
+	found, err := search.Run(t.Context(), harness.Runner{}, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func TestASearchPlaysOnlyTheScriptThatItIsGiven(t *testing.T) {
 	}
 	for name, want := range map[string]string{"late-voet": "checker rules --list", "one-change-at-a-time": "cannot run"} {
 		o.Rule = name
-		if _, err := search.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := search.Run(t.Context(), harness.Runner{}, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)
 		}
 	}

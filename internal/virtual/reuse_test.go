@@ -44,7 +44,7 @@ func TestAFailureRepeatsAlthoughEarlierTestsChangeItsHistory(t *testing.T) {
 
 	const inNewProcess = "the simulator is reused: false"
 	plan.Settings = []string{"then=reused"}
-	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 1})
+	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 1})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -36,7 +37,7 @@ func sealedPlan(t *testing.T, cluster string, edits ...string) harness.Plan {
 		t.Fatal(err)
 	}
 	plan := virtualPlan(t, path)
-	plan.ResolveSystem("")
+	harness.ResolveSystem(&plan, "")
 	plan.Cluster, plan.Seed, plan.Nodes, plan.Rate, plan.MinOK, plan.TimeLimit = cluster, 1, 1, 30, 1, 5*time.Second
 	return plan
 }
@@ -103,7 +104,7 @@ func TestASealedServerWorksFromItsFileInRealTime(t *testing.T) {
 func TestASealedServerWorksFromItsFileInVirtualTime(t *testing.T) {
 	testenv.Nightly(t)
 	t.Cleanup(virtual.EndSimulators)
-	plan := sealedPlan(t, virtual.Cluster)
+	plan := sealedPlan(t, plans.Virtual)
 	plan.Settings = []string{"delay=40s"} // longer than every default
 	plan.TimeLimit = 200 * time.Second
 	plan.Rate = 2

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/systems"
@@ -156,7 +157,7 @@ type outlineHost struct {
 // outlineDir is the directory of each node of an outline.
 const outlineDir = "/node"
 
-func (o outline) Kind() string                   { return Cluster }
+func (o outline) Kind() string                   { return plans.Virtual }
 func (o outline) Nodes() []string                { return o.nodes }
 func (o outline) Host(node string) clusters.Host { return outlineHost{name: node} }
 func (o outline) Listen(_, _ string) string      { return "127.0.0.1:1" }

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/replay"
@@ -38,7 +39,7 @@ const example = "../../docs/examples/unchanged/store.yaml"
 
 func virtualPlan(t *testing.T, system string) harness.Plan {
 	plan := harness.DefaultPlan()
-	plan.System, plan.SystemFile, plan.Cluster, plan.Runs = "command", system, virtual.Cluster, t.TempDir()
+	plan.System, plan.SystemFile, plan.Cluster, plan.Runs = "command", system, plans.Virtual, t.TempDir()
 	return plan
 }
 
@@ -216,7 +217,7 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 
 	plan = virtualPlan(t, example)
 	plan.Settings, plan.Nemesis, plan.Nodes = []string{"sync=false"}, []string{"power-failure"}, 3
-	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
+	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("without syncs: %+v, %v", result, err)
 	}
@@ -235,7 +236,7 @@ func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
 	testenv.Nightly(t)
 	plan := virtualPlan(t, "testdata/probe/probe.yaml")
 	plan.Nodes, plan.Nemesis, plan.Settings = 1, []string{"none"}, []string{"then=address"}
-	result, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: time.Hour, Tests: 5})
+	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 5})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}
@@ -309,7 +310,7 @@ func TestWhatCannotBeSimulatedIsRejectedBeforeABuild(t *testing.T) {
 			t.Fatal(err)
 		}
 		plan := virtualPlan(t, path)
-		if err := plan.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if err := harness.Validate(&plan); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}

@@ -19,8 +19,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 func main() {
@@ -39,7 +39,7 @@ func main() {
 		plan := withoutTest(bug.Plan)
 		plan.Seed = *seed
 		plan.Runs = *runs
-		result, err := search.Run(ctx, search.Options{Plan: plan, Budget: *budget, By: bug.By, Counts: bug.HasSigns})
+		result, err := search.Run(ctx, harness.Runner{}, search.Options{Plan: plan, Budget: *budget, By: bug.By, Counts: bug.HasSigns})
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			log.Fatalf("%s: %v", bug.Name, err)
 		}
@@ -66,8 +66,8 @@ func withoutTest(of harness.Plan) harness.Plan {
 	plan.NodeBinary, plan.NodeArgs, plan.NodeEnv = of.NodeBinary, of.NodeArgs, of.NodeEnv
 	plan.UpgradeTo = of.UpgradeTo
 	simulated := plan
-	simulated.Cluster = virtual.Cluster
-	if runtime.GOOS == "linux" && !simulated.NeedsSupervisor() && simulated.Validate() == nil {
+	simulated.Cluster = plans.Virtual
+	if runtime.GOOS == "linux" && !harness.NeedsSupervisor(&simulated) && harness.Validate(&simulated) == nil {
 		return simulated
 	}
 	return plan

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 const (
@@ -58,16 +58,16 @@ func measure(path string, budget time.Duration) (speed float64, err error) {
 	plan := harness.DefaultPlan()
 	plan.System = "command"
 	plan.SystemFile = path
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
 	plan.Seed = 1
 	if plan.Runs, err = os.MkdirTemp("", "capsize-bench-"); err != nil {
 		return 0, err
 	}
 	defer func() { _ = os.RemoveAll(plan.Runs) }() // it is in the directory for temporary files
-	if err := plan.Validate(); err != nil {
+	if err := harness.Validate(&plan); err != nil {
 		return 0, err
 	}
-	r, err := search.Run(context.Background(), search.Options{Plan: plan, Budget: budget, Parallel: 1, Collect: true})
+	r, err := search.Run(context.Background(), harness.Runner{}, search.Options{Plan: plan, Budget: budget, Parallel: 1, Collect: true})
 	if err != nil {
 		return 0, err
 	}

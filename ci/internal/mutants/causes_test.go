@@ -12,14 +12,15 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -65,12 +66,12 @@ func saveFailures(t *testing.T, m *Mutant, seed uint64, runs string) {
 	}
 	for nth := range uint64(maxSearches) {
 		o := m.Search(false)
-		if o.Plan.Cluster != virtual.Cluster {
+		if o.Plan.Cluster != plans.Virtual {
 			return
 		}
 		o.Plan.Seed, o.Plan.Runs = seed+nth, t.TempDir()
 		o.Tests, o.Budget = 30, time.Minute
-		found, err := search.Run(t.Context(), o)
+		found, err := search.Run(t.Context(), harness.Runner{}, o)
 		if err != nil {
 			t.Fatalf("%s: %v", m.Name, err)
 		}

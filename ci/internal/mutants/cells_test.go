@@ -78,7 +78,7 @@ func TestEachLikelyCellIsValidForTheCorrectNodeAndFindsItsMutant(t *testing.T) {
 		if want == harness.StatusValid {
 			o.Tests = 5
 		}
-		found, err := search.Run(t.Context(), o)
+		found, err := search.Run(t.Context(), harness.Runner{}, o)
 		if err != nil {
 			t.Fatalf("%s: %v", cell, err)
 		}

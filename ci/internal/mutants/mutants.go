@@ -22,9 +22,9 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/corpus"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // Mutant is one deliberate bug, or a correct variant.
@@ -58,7 +58,7 @@ const (
 func (m *Mutant) Search(isBlind bool) search.Options {
 	plan := harness.DefaultPlan()
 	plan.Name = m.Name
-	plan.Cluster = virtual.Cluster
+	plan.Cluster = plans.Virtual
 	plan.NodeEnv = []string{Selector + "=" + m.Name}
 	if isBlind {
 		return search.Options{Plan: plan}

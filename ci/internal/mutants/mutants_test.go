@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 )
@@ -58,7 +59,7 @@ func TestEveryHeaderDescribesAValidSearch(t *testing.T) {
 	}
 	for _, m := range corpus {
 		o := m.Search(false)
-		if err := o.Plan.Validate(); err != nil {
+		if err := harness.Validate(&o.Plan); err != nil {
 			t.Errorf("%s: %v", m.Name, err)
 		}
 		if _, known := rules.Named(o.Rule); o.Rule != "" && !known {

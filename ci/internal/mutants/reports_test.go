@@ -65,7 +65,7 @@ func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 			all++
 			plan.Runs = filepath.Join(dir, "runs", name)
 			plan.Settings = []string{"mutant=" + name}
-			search, err := search.Run(t.Context(), search.Options{Plan: plan, Budget: 2 * time.Minute, Shrink: 30 * time.Second})
+			search, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: 2 * time.Minute, Shrink: 30 * time.Second})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/sources/variants"
@@ -52,7 +53,8 @@ func newTester(f *failure, tree *workTree, budget *budgetClock) *tester {
 		budget:  budget,
 		failure: f, tree: tree, toTree: move{f.checkout, tree.root},
 		subject: &subject.Subject{
-			Plan: harness.Plan{Seed: harness.NewSeed()}, Shard: 1, Shards: 1, Timing: subject.TimingOf(f.Plan.Cluster),
+			Runner: harness.Runner{},
+			Plan:   harness.Plan{Seed: plans.NewSeed()}, Shard: 1, Shards: 1, Timing: subject.TimingOf(f.Plan.Cluster),
 		},
 		choice:   make(map[string]fileChoice),
 		repeated: []trial.Test{f.Test},
@@ -185,7 +187,7 @@ func (b *batch) work(ctx context.Context) {
 			return
 		}
 		overloaded := b.lateness.Watch()
-		outcome, err := test.RunAndDiscard(ctx)
+		outcome, err := test.RunAndDiscard(ctx, b.subject.Runner)
 		if err == nil {
 			outcome.WasOverloaded = b.subject.Timing.WallClock && overloaded()
 		}

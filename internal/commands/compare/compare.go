@@ -13,10 +13,10 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -54,20 +54,21 @@ type comparer struct {
 
 // Run performs all tests, one system at a time. It returns the comparison and the worst status.
 func Run(ctx context.Context, o Options, out io.Writer) (*results.Comparison, harness.Status, error) {
-	plans, err := o.Plans()
+	compared, err := o.Plans()
 	if err != nil {
 		return nil, harness.StatusUsage, err
 	}
-	seed := cmp.Or(o.Plan.Seed, harness.NewSeed())
+	seed := cmp.Or(o.Plan.Seed, plans.NewSeed())
 	c := &comparer{
-		Options: o, out: out, plans: plans, measured: make([][][]checkers.Result, len(plans)), worst: harness.StatusValid,
+		Options: o, out: out, plans: compared, measured: make([][][]checkers.Result, len(compared)),
+		worst: harness.StatusValid,
 		result: &results.Comparison{
 			Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads(), Started: time.Now().UTC(),
 		},
 	}
-	for i, name := range shortNames(plans) {
+	for i, name := range shortNames(compared) {
 		c.result.Systems = append(c.result.Systems, results.Compared{
-			System: o.Systems[i], Name: name, Settings: settingsOf(plans[i]), Unsupported: make(map[string]string),
+			System: o.Systems[i], Name: name, Settings: settingsOf(compared[i]), Unsupported: make(map[string]string),
 		})
 	}
 	if err := c.run(ctx, seed); err != nil {
@@ -120,7 +121,7 @@ func (c *comparer) equalize(ctx context.Context) (first int, err error) {
 		}
 		c.result.Notes = append(c.result.Notes, "all nodes run in network namespaces, since one of the systems needs them")
 	}
-	if c.plans[0].Cluster == virtual.Cluster {
+	if c.plans[0].Cluster == plans.Virtual {
 		c.result.Notes = append(c.result.Notes,
 			"the systems ran in virtual time, so the measures show their timeouts and round trips, and not their speed")
 	}
@@ -129,7 +130,7 @@ func (c *comparer) equalize(ctx context.Context) (first int, err error) {
 
 // traitsOf builds a system for its kind of cluster. Virtual time needs another program than real processes do.
 func (c *comparer) traitsOf(ctx context.Context, plan *harness.Plan) (harness.Traits, error) {
-	if plan.Cluster != virtual.Cluster {
+	if plan.Cluster != plans.Virtual {
 		return harness.TraitsOf(ctx, plan)
 	}
 	described, err := harness.RunOptions{Out: c.out}.Describe(ctx, *plan)
@@ -217,7 +218,7 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 	if len(c.Rules) == 0 {
 		fmt.Fprintf(c.out, "\n== %s, election time\n", system.Name)
 		options.Out = nil
-		calibration, err := search.Calibrate(ctx, options)
+		calibration, err := search.Calibrate(ctx, harness.Runner{}, options)
 		if err != nil {
 			system.Obstacle = err.Error()
 			return
@@ -227,7 +228,7 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 	}
 
 	fmt.Fprintf(c.out, "\n== %s, rules\n", system.Name)
-	result, err := search.Rules(ctx, options, c.ruleNames())
+	result, err := search.Rules(ctx, harness.Runner{}, options, c.ruleNames())
 	if err != nil {
 		system.Obstacle = err.Error()
 		system.Checklist = &results.ComparedChecklist{Verdict: harness.StatusFailed.String(), Headline: err.Error()}

@@ -78,9 +78,9 @@ func (o Options) planOf(system string) harness.Plan {
 	// The path of a system file may contain = and @.
 	if !slices.Contains(harness.Systems(), plan.System) {
 		plan.System, plan.SystemVersion, plan.NodeBinary = system, "", ""
-		plan.ResolveSystem("")
+		harness.ResolveSystem(&plan, "")
 	}
-	plan.LocateWorkingCopy("")
+	harness.LocateWorkingCopy(&plan, "")
 	return plan
 }
 
@@ -90,11 +90,11 @@ func (o Options) shareCluster(plans []harness.Plan) {
 	if o.Plan.Cluster != usual || o.Plan.Given()[plankey.Cluster] {
 		return
 	}
-	at := slices.IndexFunc(plans, func(plan harness.Plan) bool { return plan.DefaultCluster() != usual })
+	at := slices.IndexFunc(plans, func(plan harness.Plan) bool { return harness.DefaultCluster(&plan) != usual })
 	if at < 0 {
 		return
 	}
-	needed := plans[at].DefaultCluster()
+	needed := harness.DefaultCluster(&plans[at])
 	for i := range plans {
 		plans[i].Cluster = needed
 	}
@@ -114,7 +114,7 @@ func (o Options) chooseWorkload(plan *harness.Plan) error {
 
 func validateWith(plan harness.Plan, workload string) error {
 	plan.Workload = workload
-	return plan.Validate()
+	return harness.Validate(&plan)
 }
 
 // reasonOf returns the words of an error without the name and the value of the flag that it is about.
@@ -160,7 +160,7 @@ var offValues = []string{"", "false", "0", "0s"}
 func settingsOf(plan harness.Plan) []string {
 	settings := slices.Concat(plan.Settings, plan.NodeArgs, plan.NodeEnv)
 	// Space fails only for a plan that is not valid.
-	space, _ := plan.Space()
+	space, _ := harness.Space(&plan)
 	for _, setting := range slices.Concat(space.Settings, space.Habits) {
 		if len(setting.Values) > 0 && !slices.Contains(offValues, setting.Values[0]) {
 			settings = append(settings, setting.Name+"="+setting.Values[0])

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/programs"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -161,7 +162,7 @@ func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 	if plan.SystemFile != "" {
 		return j.addSystemFile(ctx, plan)
 	}
-	if plan.Cluster == virtual.Cluster {
+	if plan.Cluster == plans.Virtual {
 		return j.addSimulator(ctx, plan)
 	}
 	if usesInstalledProgram(plan) {
@@ -212,7 +213,7 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 	if err := j.addSecrets(spec.Directory, spec); err != nil {
 		return err
 	}
-	if plan.Cluster == virtual.Cluster {
+	if plan.Cluster == plans.Virtual {
 		isData := func(f command.File) bool { return !virtual.HasPackage(spec, []string{cmp.Or(f.To, f.From)}) }
 		data := &command.Spec{Name: spec.Name, Directory: spec.Directory, Files: lists.Filter(spec.Files, isData)}
 		if err := j.install(ctx, data); err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -140,7 +141,7 @@ func (r *Results) relocate(dir harness.Directory) (*reports.Run, error) {
 }
 
 func (r *Results) relocatePlan(dir harness.Directory) error {
-	plan, err := harness.LoadPlan(dir.Plan())
+	plan, err := plans.Load(dir.Plan())
 	if err != nil {
 		return err
 	}
@@ -153,7 +154,7 @@ func (r *Results) relocatePlan(dir harness.Directory) error {
 			return err
 		}
 	}
-	return plan.Save(dir.Plan())
+	return harness.SavePlan(&plan, dir.Plan())
 }
 
 func (r *Results) relocateFacts(dir harness.Directory) error {

@@ -156,7 +156,7 @@ func (m *Matrix) expand(e *entry) (tests []Test, skipped []skippedTest, err erro
 		}
 		test := m.test(e, base, c)
 		var invalid *harness.UsageError
-		switch err := test.Plan.Validate(); {
+		switch err := harness.Validate(&test.Plan); {
 		case err == nil:
 			supported[c[1]] = true
 			isTested[c[0]] = true
@@ -300,9 +300,9 @@ func (m *Matrix) lineOf(e *entry, key string, c combination) int {
 
 func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	plan.System, plan.Workload, plan.Nemesis, plan.Cluster = c[0].Value, c[2].Value, wordsOf(c[3]), c[4].Value
-	plan.ResolveSystem(filepath.Dir(m.path))
+	harness.ResolveSystem(&plan, filepath.Dir(m.path))
 	if c[4].Line == 0 && plan.Cluster == harness.DefaultPlan().Cluster { // the matrix names no cluster
-		plan.Cluster = plan.DefaultCluster()
+		plan.Cluster = harness.DefaultCluster(&plan)
 	}
 	if c[2].Line == 0 && plan.Workload == harness.DefaultPlan().Workload { // likewise no workload
 		plan.Workload = plan.DefaultWorkload()
@@ -310,7 +310,7 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	if c[1].Value != installed {
 		plan.SystemVersion = c[1].Value
 	}
-	plan.LocateWorkingCopy(filepath.Dir(m.path))
+	harness.LocateWorkingCopy(&plan, filepath.Dir(m.path))
 	system := plan.System
 	if plan.SystemFile != "" {
 		system = stem(plan.SystemFile)

@@ -323,7 +323,7 @@ func (m *Matrix) override(plan *harness.Plan, node *yaml.Node) error {
 			*file = m.relative(*file)
 		}
 	}
-	return plan.ReadKnownFiles(m.relative("."))
+	return harness.ReadKnownFiles(plan, m.relative("."))
 }
 
 func hasKey(node *yaml.Node, key string) bool {

@@ -11,8 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // This file passes what a test knows from one night to the next. The record of each night has all of it, and no night
@@ -173,7 +173,7 @@ func (j *job) orphans(nights []storedNight) (sentences []string) {
 
 // whyMissing says why this night lacks a test of an earlier one.
 func (j *job) whyMissing(old *results.NightTest) string {
-	if searched := j.Matrix.searched; searched != nil && old.Cluster == virtual.Cluster {
+	if searched := j.Matrix.searched; searched != nil && old.Cluster == plans.Virtual {
 		if _, err := searched.virtualPlan(); err != nil {
 			return "the system cannot run in virtual time: " + text.Short(mask.Lines(err.Error()), maxReason)
 		}

@@ -21,11 +21,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // Runner runs one plan and returns the result. An error means that the run could not be recorded.
@@ -321,7 +321,7 @@ func (j *job) prepareOnce(t Test) {
 // systemKey identifies the program of a test's system.
 func systemKey(t Test) string {
 	p := &t.Plan
-	simulated := fmt.Sprint(p.Cluster == virtual.Cluster)
+	simulated := fmt.Sprint(p.Cluster == plans.Virtual)
 	return strings.Join([]string{p.System, p.SystemVersion, p.SystemFile, p.NodeBinary, simulated}, "\n")
 }
 

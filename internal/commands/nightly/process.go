@@ -114,13 +114,13 @@ func (c call) writeFiles(command, dir string) (flags []string, err error) {
 		return nil, err
 	}
 	// The night then has the values too, which its later children need to repeat the runs of this one.
-	if err := c.plan.ReferToSecrets(); err != nil {
+	if err := harness.ReferToSecrets(&c.plan); err != nil {
 		return nil, err
 	}
 	config := harness.Directory(dir).Plan()
 	switch command {
 	case "run":
-		return []string{"--config", config, "--json"}, c.plan.Save(config)
+		return []string{"--config", config, "--json"}, harness.SavePlan(&c.plan, config)
 	case "explore":
 		rotation := filepath.Join(dir, "rotation.json")
 		keys, err := encodeKeys(c.plan, c.keys)

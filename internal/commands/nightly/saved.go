@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -89,7 +90,7 @@ func loadRun(dir harness.Directory) *results.NightRun {
 
 // saveTest returns the test of a run.
 func saveTest(dir harness.Directory) (results.SavedTest, error) {
-	plan, planErr := harness.LoadPlan(dir.Plan())
+	plan, planErr := plans.Load(dir.Plan())
 	outcome, outcomeErr := trial.LoadOutcome(dir)
 	if err := errors.Join(planErr, outcomeErr); err != nil {
 		return results.SavedTest{}, err
@@ -161,7 +162,7 @@ func restoreTest(test results.SavedTest, tonight harness.Plan, dir harness.Direc
 			return plan, err
 		}
 	}
-	return plan, plan.Validate()
+	return plan, harness.Validate(&plan)
 }
 
 // decodeOwnKeys applies a saved plan except for [nightKeys]. A record may come from a cache that other jobs can write,

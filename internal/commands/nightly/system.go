@@ -10,9 +10,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // searchedSystem is the only system of a matrix that [Searches] has made.
@@ -37,12 +37,12 @@ func (s *searchedSystem) tests(budget time.Duration) []Test {
 	set := s.plan.Given()
 	tests := []Test{searchOf(s.plan, set)}
 
-	if simulated, err := s.virtualPlan(); err == nil && s.plan.Cluster != virtual.Cluster {
+	if simulated, err := s.virtualPlan(); err == nil && s.plan.Cluster != plans.Virtual {
 		for _, key := range plankey.Lacking(plankey.InProgram) {
 			set[key] = false
 		}
 		test := searchOf(simulated, set)
-		test.isOptional = simulated.NeedsSupervisor()
+		test.isOptional = harness.NeedsSupervisor(&simulated)
 		if !test.isOptional || budget >= minSupervisedBudget {
 			tests = append(tests, test)
 		}
@@ -70,17 +70,17 @@ func fallbackNote(system, why string) string {
 // virtualPlan returns the plan of the search in virtual time. Its error says why the system cannot run there.
 func (s *searchedSystem) virtualPlan() (harness.Plan, error) {
 	simulated := s.plan
-	simulated.Cluster = virtual.Cluster
+	simulated.Cluster = plans.Virtual
 	simulated.Hosts = nil
 	simulated.BasePort = 0
-	if simulated.SystemFile == "" && !simulated.HasGoSource() {
+	if simulated.SystemFile == "" && !harness.HasGoSource(&simulated) {
 		return simulated, errors.New("it has neither a system file nor Go source")
 	}
-	isElsewhere := s.plan.Cluster != virtual.Cluster && s.plan.Cluster != "local"
-	if isElsewhere && simulated.NeedsSupervisor() {
+	isElsewhere := s.plan.Cluster != plans.Virtual && s.plan.Cluster != "local"
+	if isElsewhere && harness.NeedsSupervisor(&simulated) {
 		return simulated, errors.New("it is no Go program with the key package, and its nodes run on other machines")
 	}
-	err := simulated.Validate()
+	err := harness.Validate(&simulated)
 	return simulated, err
 }
 

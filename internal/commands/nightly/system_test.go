@@ -23,7 +23,7 @@ func (b *buggy) nightWithoutPackage() *results.Night {
 	text, err := os.ReadFile(plan.System)
 	b.must(err)
 	b.must(os.WriteFile(plan.System, []byte(strings.Replace(string(text), "\npackage:", "\n#", 1)), 0o644))
-	plan.ResolveSystem("")
+	harness.ResolveSystem(&plan, "")
 	matrix := Searches(plan.WithGiven(nil))
 	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	night, _, err := Run(b.t.Context(), Options{

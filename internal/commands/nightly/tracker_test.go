@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -99,7 +100,7 @@ func (b *buggy) writeRun(plan harness.Plan, verdict string) harness.Directory {
 	digest := rundir.Digest{Name: plan.Name, Seed: plan.Seed, Verdict: verdict, Faults: map[string]int{"kill": 1}}
 	faults := checkers.Result{Verdict: checkers.Valid, Evidence: &checkers.FaultsEvidence{ByName: digest.Faults}}
 	plan.Nemesis = []string{"none"} // so that it needs no schedule
-	b.must(errors.Join(err, plan.Save(dir.Plan()), rundir.SaveDigest(dir, digest), rundir.WriteJSON(dir.Facts(), rundir.Facts{}),
+	b.must(errors.Join(err, harness.SavePlan(&plan, dir.Plan()), rundir.SaveDigest(dir, digest), rundir.WriteJSON(dir.Facts(), rundir.Facts{}),
 		os.WriteFile(dir.History(), nil, 0o644),
 		rundir.WriteJSON(dir.Verdict(), rundir.Judgement{Verdict: verdict, Results: []checkers.Result{faults}})))
 	return dir
@@ -183,7 +184,7 @@ func (b *buggy) answerBisection(o bisect.Options) (*bisect.Result, error) {
 			Variants: map[string]results.VariantCounts{b.newestSuspect: {Failed: 1, Passed: 50}},
 		}, nil
 	}
-	plan, err := harness.LoadPlan(o.Run.Plan())
+	plan, err := plans.Load(o.Run.Plan())
 	commit := bisect.Commit{Hash: b.bugs[b.kindBySeed[plan.Seed]], Subject: "change"}
 	if !strings.Contains(b.git("rev-list", o.Good+".."+o.Bad), commit.Hash) {
 		return &bisect.Result{Outcome: bisect.Older, Evidence: "the good commit fails too"}, err
@@ -202,7 +203,7 @@ func (b *buggy) runNight(
 	time.Sleep(23 * time.Hour)
 	plan := harness.DefaultPlan()
 	plan.System = filepath.Join(b.dir, "store.yaml")
-	plan.ResolveSystem("")
+	harness.ResolveSystem(&plan, "")
 	matrix := Searches(plan.WithGiven(nil))
 	matrix.Budget = cmp.Or(b.budget, time.Hour)
 	matrix.Keep.Nights = cmp.Or(b.keptNights, matrix.Keep.Nights)

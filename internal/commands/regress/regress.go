@@ -89,9 +89,9 @@ func parse(name, dir string, data []byte) (Case, error) {
 	if c.Plan.Schedule != "" {
 		c.Plan.Schedule = filepath.Join(dir, c.Plan.Schedule)
 	}
-	c.Plan.ResolveSystem(dir)
+	harness.ResolveSystem(&c.Plan, dir)
 	c.Plan.KeepFormerRelease()
-	if err := c.Plan.Validate(); err != nil {
+	if err := harness.Validate(&c.Plan); err != nil {
 		return c, fmt.Errorf("plan: %w", err)
 	}
 	if c.Control != nil {
@@ -99,7 +99,7 @@ func parse(name, dir string, data []byte) (Case, error) {
 			return c, errors.New("control: want another system, system-version or node-env")
 		}
 		control := c.ControlPlan()
-		if err := control.Validate(); err != nil {
+		if err := harness.Validate(&control); err != nil {
 			return c, fmt.Errorf("control: %w", err)
 		}
 	}

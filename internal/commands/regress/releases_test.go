@@ -26,7 +26,7 @@ func TestASavedTestKeepsTheReleaseOfItsRun(t *testing.T) {
 	plan.System = hashicorp.Library.Name
 	plan.Nemesis = []string{"none"}
 	failed := &rundir.Judgement{Status: harness.StatusInvalid, Verdict: harness.StatusInvalid.String()}
-	must(t, plan.Save(run.Plan()), rundir.Facts{}.Save(run), rundir.SaveJudgement(run, failed))
+	must(t, harness.SavePlan(&plan, run.Plan()), rundir.Facts{}.Save(run), rundir.SaveJudgement(run, failed))
 	_, err := Save(run, filepath.Join(corpus, "present"))
 	must(t, err)
 	former := harness.Directory(filepath.Join(corpus, "former"))

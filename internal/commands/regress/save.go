@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -28,7 +29,7 @@ func Save(run harness.Directory, dir string) (variables []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := harness.LoadPlan(run.Plan())
+	plan, err := plans.Load(run.Plan())
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func Save(run harness.Directory, dir string) (variables []string, err error) {
 	if err := place.adopt(&plan, run); err != nil {
 		return nil, err
 	}
-	if err := plan.ReferToSecrets(); err != nil { // An earlier release has saved them in clear text.
+	if err := harness.ReferToSecrets(&plan); err != nil { // An earlier release has saved them in clear text.
 		return nil, err
 	}
 	return secrets.VariablesIn(plan), write(dir, title, plan, run)
@@ -172,7 +173,7 @@ func (p place) adoptWorkingCopy(plan *harness.Plan, run harness.Directory) error
 	local := harness.DefaultPlan()
 	local.System = plan.System
 	local.SystemVersion = filepath.Join(p.checkout, inner)
-	if local.Validate() != nil {
+	if harness.Validate(&local) != nil {
 		return &harness.UsageError{Reason: fmt.Sprintf("the source of the run, %s, is not in %s: save the test in the "+
 			"repository of that source", tested.Directory, p.checkout)}
 	}

@@ -53,7 +53,7 @@ func recordRun(t *testing.T, checkout string, status harness.Status) harness.Dir
 		"DB_PASSWORD=planted-value", "CONF=" + checkout + "/db/conf", "KEY=secret(file:" + checkout + "/key)",
 		"OTHER=" + checkout + "-other",
 	}
-	must(t, spec.Save(run.System()), plan.Save(run.Plan()), rundir.Facts{}.Save(run),
+	must(t, spec.Save(run.System()), harness.SavePlan(&plan, run.Plan()), rundir.Facts{}.Save(run),
 		rundir.SaveJudgement(run, &rundir.Judgement{Status: status, Verdict: status.String(), Title: "Lost write"}),
 		os.WriteFile(run.Schedule(), []byte("steps: [{at: 1s, duration: 1s, fault: kill}]\n"), 0o644))
 	return run
@@ -105,7 +105,7 @@ func TestTheCopyOfARunIsRejectedInAnotherCheckout(t *testing.T) {
 		plan := harness.DefaultPlan()
 		plan.System, plan.SystemFile = "command", filepath.Join(checkout, "system.yaml")
 		must(t, os.WriteFile(plan.SystemFile, text, 0o644))
-		if err := plan.Validate(); (err != nil) != rejected {
+		if err := harness.Validate(&plan); (err != nil) != rejected {
 			t.Errorf("rejected %t: %v", rejected, err)
 		}
 	}
@@ -126,7 +126,7 @@ func TestASavedTestRunsTheWorkingCopyThatItIsIn(t *testing.T) {
 	plan.Nemesis = []string{"none"}
 	facts := rundir.Facts{WorkingCopy: &workcopy.State{Directory: plan.SystemVersion, Checkout: recorded}}
 	judgement := &rundir.Judgement{Status: harness.StatusInvalid, Verdict: harness.StatusInvalid.String()}
-	must(t, plan.Save(run.Plan()), facts.Save(run), rundir.SaveJudgement(run, judgement))
+	must(t, harness.SavePlan(&plan, run.Plan()), facts.Save(run), rundir.SaveJudgement(run, judgement))
 	for _, saving := range []string{recorded, newLibrary()} {
 		_, err := Save(run, filepath.Join(saving, "tests", "lost"))
 		must(t, err, os.RemoveAll(filepath.Join(running, "tests")))

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -65,7 +66,7 @@ func loadPlan(dir string) (harness.Plan, error) {
 	if err != nil {
 		return harness.Plan{}, err
 	}
-	plan, err := harness.LoadPlan(harness.Directory(dir).Plan())
+	plan, err := plans.Load(harness.Directory(dir).Plan())
 	if err != nil {
 		return plan, err
 	}
@@ -75,9 +76,9 @@ func loadPlan(dir string) (harness.Plan, error) {
 			*path = filepath.Join(dir, *path)
 		}
 	}
-	plan.ResolveSystem(dir)
-	plan.LocateWorkingCopy(dir)
+	harness.ResolveSystem(&plan, dir)
+	harness.LocateWorkingCopy(&plan, dir)
 	plan.KeepFormerRelease() // The user may have removed the comments by which LoadPlan recognizes a saved plan.
 	plan.Name = "regress-" + files.SafeName(filepath.Base(dir), "._-", '_')
-	return plan, plan.Validate()
+	return plan, harness.Validate(&plan)
 }

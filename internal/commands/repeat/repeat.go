@@ -9,10 +9,10 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 const (
@@ -33,7 +33,7 @@ type Variants struct {
 // never depended on one history, and takes a hundred times as long.
 func VariantsOf(plan *harness.Plan, share time.Duration) Variants {
 	budget := min(max(share, MinTime), MaxTime).Round(time.Second)
-	if plan.Cluster == virtual.Cluster {
+	if plan.Cluster == plans.Virtual {
 		return Variants{recurrence.MaxPasses, budget}
 	}
 	const longestVariant = 4 // in time limits of the plan; an interrupted variant may be undecided

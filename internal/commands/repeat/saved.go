@@ -15,12 +15,12 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request. The jobs that earlier
@@ -82,7 +82,7 @@ const maxUndecidedRuns = 5
 // so neither the other runs nor the variants make up for an undecided one.
 func (s Suite) repeat(ctx context.Context, test regress.Saved, counted *tally.Tally) error {
 	command := "run"
-	if test.Plan.Cluster == virtual.Cluster {
+	if test.Plan.Cluster == plans.Virtual {
 		command = "simulate"
 	}
 	undecided := 0
@@ -111,7 +111,7 @@ func (s Suite) repeat(ctx context.Context, test regress.Saved, counted *tally.Ta
 		} else {
 			counted.Add(outcome, 1)
 		}
-		if test.Plan.Cluster == virtual.Cluster { // the same seed would give the same run
+		if test.Plan.Cluster == plans.Virtual { // the same seed would give the same run
 			test.Plan.Seed++
 		}
 	}

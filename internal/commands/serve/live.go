@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/live"
 	"github.com/capsize-raft/capsize/internal/reports/site"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -69,7 +70,7 @@ func (w *watched) of(run site.Run, dir harness.Directory, m *mask.Mask) *watch {
 		return nil
 	}
 	one := &watch{dir: dir, mask: m, viewed: time.Now(), state: site.Progress{Run: run}}
-	if plan, err := harness.LoadPlan(dir.Plan()); err == nil {
+	if plan, err := plans.Load(dir.Plan()); err == nil {
 		one.state.Limit = plan.TimeLimit
 	}
 	for began := time.Now(); time.Since(began) < 6*readTime; { // so that the first page is not empty

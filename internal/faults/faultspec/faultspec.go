@@ -260,3 +260,6 @@ func DescribeMember(node string, id uint64, voter bool) string {
 	}
 	return fmt.Sprintf("%s (%d) learner", node, id)
 }
+
+// ProbePort is the default port at which agents probe their links, for UDP and TCP.
+const ProbePort = 47983

@@ -52,9 +52,6 @@ type slot struct {
 
 const wholeTurn = 1 << 20
 
-// ProbePort is the default port of probes, for UDP and TCP.
-const ProbePort = 47983
-
 // Options say how to start the agents, and what to call when they report something.
 type Options struct {
 	Run string // the run's id
@@ -95,7 +92,7 @@ const (
 
 func (o Options) withDefaults() Options {
 	o.Port = cmp.Or(o.Port, "peer")
-	o.ProbePort = cmp.Or(o.ProbePort, ProbePort)
+	o.ProbePort = cmp.Or(o.ProbePort, faultspec.ProbePort)
 	o.Lease = cmp.Or(o.Lease, 5*time.Second)
 	o.Ping = cmp.Or(o.Ping, time.Second)
 	if o.OnExit == nil {

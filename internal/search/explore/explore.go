@@ -12,13 +12,13 @@ package explore
 
 import (
 	"cmp"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -305,7 +305,7 @@ func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	// With fewer clients than nodes, the leader might have none.
 	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes))
 	f.lowSettings = f.system.LowSettings(t.Settings)
-	t.Schedule = f.phases(seed, NodeNames(t.Nodes))
+	t.Schedule = f.phases(seed, plans.NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || f.chance(probeEachNodeOdds)
 	f.dice = newDice(seed, endingStream)
 	switch kind := f.IntN(endingCases); {
@@ -386,13 +386,4 @@ func inTurn[T any](seed uint64, choices []T) (choice T) {
 	}
 	order := rand.New(rand.NewPCG(seed/n, n)).Perm(len(choices))
 	return choices[order[seed%n]]
-}
-
-// NodeNames returns n1 to nN.
-func NodeNames(n int) []string {
-	names := make([]string, n)
-	for i := range names {
-		names[i] = fmt.Sprintf("n%d", i+1)
-	}
-	return names
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -36,7 +37,7 @@ func drawn(system System, fixed Test) (tests []Test) {
 // checkValid stops t unless the schedule of a test is valid for its nodes and for the given time limit.
 func checkValid(t *testing.T, test Test, limit time.Duration) {
 	t.Helper()
-	if err := test.Schedule.Validate(NodeNames(test.Nodes), limit); err != nil {
+	if err := test.Schedule.Validate(plans.NodeNames(test.Nodes), limit); err != nil {
 		t.Fatalf("seed %d: %v", test.Schedule.Seed, err)
 	}
 }
@@ -216,7 +217,7 @@ func checkLastingFault(t *testing.T, test Test, serveWithin time.Duration) (faul
 	if !has {
 		return fault, false
 	}
-	nodes := NodeNames(test.Nodes)
+	nodes := plans.NodeNames(test.Nodes)
 	// Plan counts the steps from 1. Any node will do as the leader.
 	fault, err := test.Schedule.Plan(i+1, schedule.View{Nodes: nodes, Leader: "n2"})
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -15,7 +16,7 @@ func withGroups() System {
 		Workloads: []string{"register", "lock"},
 		MaxGroups: 8,
 		Groups: func(count int, workload string) Groups {
-			return Groups{Names: NodeNames(count), Refused: count > 1 && workload == "lock", FixedMembers: count > 1}
+			return Groups{Names: plans.NodeNames(count), Refused: count > 1 && workload == "lock", FixedMembers: count > 1}
 		},
 	}
 }
@@ -76,7 +77,7 @@ func withKeylessGroup() System {
 	return System{
 		MaxGroups: 8,
 		Groups: func(count int, _ string) Groups {
-			return Groups{Names: NodeNames(count), Keyless: []string{"n1"}, FixedMembers: count > 1}
+			return Groups{Names: plans.NodeNames(count), Keyless: []string{"n1"}, FixedMembers: count > 1}
 		},
 	}
 }

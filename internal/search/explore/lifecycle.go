@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -99,7 +100,7 @@ func (s *System) DrawLifecycle(seed uint64, turn, nodes int) (faults schedule.Sc
 	l := lifecycle{
 		dice:        newDice(seed, lifecycleStream),
 		repetition:  turn / len(kinds),
-		nodes:       NodeNames(nodes),
+		nodes:       plans.NodeNames(nodes),
 		election:    s.ElectionOf(seed).Round(time.Millisecond),
 		serveWithin: s.ServeWithin,
 	}

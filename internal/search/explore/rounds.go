@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -44,7 +45,7 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	if f.chance(waitingInRoundsOdds) {
 		f.letClientsWait(t, fixed)
 	}
-	f.nodes = NodeNames(t.Nodes)
+	f.nodes = plans.NodeNames(t.Nodes)
 	f.groups = weightedForRounds(f.groupsFor(t.Nodes))
 
 	canLimit := f.works(templateOf(schedule.Step{Fault: "cpu", Target: schedule.All}))

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -29,7 +29,7 @@ func fewerNodes(c Case) (cases []Case) {
 		minNodes = 1
 	}
 	for n := minNodes; n < c.Nodes; n++ {
-		nodes := explore.NodeNames(n)
+		nodes := plans.NodeNames(n)
 		names := newNames(named, nodes)
 		smaller := c
 		smaller.Nodes = n

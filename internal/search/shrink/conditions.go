@@ -7,19 +7,19 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // variant is a plan without one of its conditions.
 type variant struct {
 	without string // the name of the condition
-	plan    harness.Plan
+	plan    plans.Plan
 }
 
 // variantsOf returns a plan without its link delay, its probes, its preload, its frequent snapshots, its extra clients,
 // and each of its settings in turn.
-func variantsOf(plan harness.Plan) (variants []variant) {
+func variantsOf(plan plans.Plan) (variants []variant) {
 	if plan.LinkDelay > 0 {
 		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
 		v.plan.LinkDelay = 0
@@ -84,7 +84,7 @@ func (s *search) recordConditions(tried []rundir.Condition) error {
 	if len(tried) == 0 {
 		return nil
 	}
-	dir := harness.Directory(filepath.Dir(s.result.Report))
+	dir := rundir.Directory(filepath.Dir(s.result.Report))
 	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		return err
@@ -98,6 +98,6 @@ func (s *search) recordConditions(tried []rundir.Condition) error {
 			s.result.Needs = append(s.result.Needs, condition.Name)
 		}
 	}
-	_, _, err = harness.Redraw(dir)
+	_, _, err = s.runner.Redraw(dir)
 	return err
 }

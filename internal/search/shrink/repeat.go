@@ -9,14 +9,15 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -44,7 +45,7 @@ func (s *search) fails(ctx context.Context, c minimize.Case) (bool, error) {
 
 func (s *search) failsWithin(ctx context.Context, c minimize.Case, wanted int) (bool, error) {
 	t := s.testOf(c)
-	if t.validate() != nil {
+	if s.runner.Validate(t) != nil {
 		return false, nil // such as a fault on a node that is gone
 	}
 	if err := ctx.Err(); err != nil {
@@ -63,14 +64,14 @@ func (s *search) failsWithin(ctx context.Context, c minimize.Case, wanted int) (
 				return false, err
 			}
 			if s.seeded {
-				t.plan.Seed += uint64(passed) // the same seeds would give the same runs
+				t.Plan.Seed += uint64(passed) // the same seeds would give the same runs
 			}
 			continue
 		}
 		s.result.Trials++
 		s.plan.Seed = report.Seed // with which smaller cases are more likely to fail
 		s.result.Runs = runs + 1
-		s.result.Report = harness.Directory(report.Dir).Report()
+		s.result.Report = rundir.Directory(report.Dir).Report()
 		s.result.Command = report.Command
 		size := c.String()
 		if s.script != nil {
@@ -84,7 +85,9 @@ func (s *search) failsWithin(ctx context.Context, c minimize.Case, wanted int) (
 
 // runUntilFailure runs a test several times at once. It returns the first run that fails like the original one, which
 // ends the others, and how many had passed before.
-func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed *reports.Run, passed int, err error) {
+func (s *search) runUntilFailure(
+	ctx context.Context, t trial.Test, times int,
+) (failed *reports.Run, passed int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex
@@ -92,28 +95,28 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 	for nth := range times {
 		t := t
 		if s.seeded {
-			t.plan.Seed += uint64(nth)
+			t.Plan.Seed += uint64(nth)
 		}
 		runs.Go(func() {
-			judgement, report, runErr := s.run(ctx, t)
+			o, runErr := s.runner.Run(ctx, t)
 			mu.Lock()
 			defer mu.Unlock()
 			if failed == nil && runErr == nil {
-				s.noteOtherKind(judgement)
+				s.noteOtherKind(o.Judgement)
 			}
 			switch {
-			case failed == nil && runErr == nil && s.isSame(judgement):
+			case failed == nil && runErr == nil && s.isSame(o.Judgement):
 				// The run counts even if the end of the budget cut it short.
-				failed = report
-				failed.Seed = t.plan.Seed // a run without reports lacks it
+				failed = o.Run
+				failed.Seed = t.Plan.Seed // a run without reports lacks it
 				cancel()
 			case ctx.Err() != nil:
 			case runErr != nil:
 				err = runErr
 			default:
 				passed++
-				if kindOf(judgement, s.result.Checker) != "" {
-					s.otherwise = judgement.Title
+				if kindOf(o.Judgement, s.result.Checker) != "" {
+					s.otherwise = o.Judgement.Title
 				}
 			}
 		})
@@ -122,14 +125,9 @@ func (s *search) runUntilFailure(ctx context.Context, t test, times int) (failed
 	return failed, passed, err
 }
 
-func runOnce(ctx context.Context, t test) (*harness.Judgement, *reports.Run, error) {
-	result, err := t.options.Run(ctx, t.plan)
-	return result.Judgement, result.Report, err
-}
-
 // isSame reports whether a run has failed like the first one. Otherwise a stale read could become a lost write, which
 // is another bug, or none at all.
-func (s *search) isSame(judgement *harness.Judgement) bool {
+func (s *search) isSame(judgement *rundir.Judgement) bool {
 	kind := kindOf(judgement, s.result.Checker)
 	isAccepted := recurrence.IdentityOf(kind, judgement.Results).Matches(s.wanted) ||
 		slices.Contains(s.result.OtherKinds, kind)
@@ -141,7 +139,7 @@ const otherFailures = 3
 
 // noteOtherKind implements [Options].AcceptOtherKinds. It learns only from the unchanged test, because a smaller one
 // may have another bug.
-func (s *search) noteOtherKind(judgement *harness.Judgement) {
+func (s *search) noteOtherKind(judgement *rundir.Judgement) {
 	hasFailedAgain := s.result.Runs > 0
 	if !s.options.AcceptOtherKinds || s.seeded || hasFailedAgain || known.IsCrash(s.wanted.Kind) {
 		return
@@ -157,7 +155,7 @@ func (s *search) noteOtherKind(judgement *harness.Judgement) {
 }
 
 // kindOf returns the kind of the violation that a checker has found; "" if there is none.
-func kindOf(judgement *harness.Judgement, checker string) string {
+func kindOf(judgement *rundir.Judgement, checker string) string {
 	results := lists.Filter(judgement.Results, func(r checkers.Result) bool {
 		return r.Checker == checker && r.EffectiveVerdict() == checkers.Invalid
 	})
@@ -171,31 +169,22 @@ func kindOf(judgement *harness.Judgement, checker string) string {
 	return kind
 }
 
-// test is what runs for a case.
-type test struct {
-	plan    harness.Plan
-	options harness.RunOptions // with the faults
-}
-
-func (t test) validate() error { return t.options.Validate(t.plan) }
-
-func (s *search) testOf(c minimize.Case) test {
-	t := test{plan: s.plan, options: s.options.Each}
-	t.plan.TimeLimit = c.TimeLimit
-	t.plan.Nodes = c.Nodes
-	t.plan.Concurrency = c.Concurrency
-	t.plan.Keys = c.Keys
-	t.plan.Rate = c.Rate
-	t.plan.Runs = s.options.Runs
-	t.plan.Nemesis = []string{"none"}
-	if t.plan.Workload != requests.Application { // which ends with an upgrade
-		t.plan.UpgradeTo = "" // the steps name their releases
+func (s *search) testOf(c minimize.Case) trial.Test {
+	t := trial.Test{Plan: s.plan}
+	t.Plan.TimeLimit = c.TimeLimit
+	t.Plan.Nodes = c.Nodes
+	t.Plan.Concurrency = c.Concurrency
+	t.Plan.Keys = c.Keys
+	t.Plan.Rate = c.Rate
+	t.Plan.Runs = s.options.Runs
+	t.Plan.Nemesis = []string{"none"}
+	if t.Plan.Workload != requests.Application { // which ends with an upgrade
+		t.Plan.UpgradeTo = "" // the steps name their releases
 	}
-	t.plan.Schedule = ""
-	t.options.Faults = nil
+	t.Plan.Schedule = ""
 	if len(c.Steps) > 0 || s.script != nil {
-		t.plan.Schedule = s.schedule // it decides how some systems are built, such as etcd with failpoints
-		t.options.Faults = &schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps, Script: s.script}
+		t.Plan.Schedule = s.schedule // it decides how some systems are built, such as etcd with failpoints
+		t.Faults = schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps, Script: s.script}
 	}
 	return t
 }

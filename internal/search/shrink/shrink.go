@@ -14,15 +14,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Options are the limits of the search.
@@ -37,8 +36,6 @@ type Options struct {
 	// AcceptOtherKinds is for a bug that causes several kinds of violation. If a real test, still unchanged, keeps failing
 	// only with other kinds of the same checker, these count too. A crash never stands for another violation.
 	AcceptOtherKinds bool
-	// Each are the options of each run, except for its faults. The zero value builds the system and writes reports.
-	Each harness.RunOptions
 }
 
 // Result is the smallest test that was found.
@@ -65,14 +62,14 @@ var ErrNotAgain = errors.New("the test did not fail again")
 
 // search repeats variants of one plan.
 type search struct {
-	plan     harness.Plan
+	plan     plans.Plan
 	seeded   bool   // the run was in virtual time, so a repetition needs another seed
 	targets  uint64 // seed of the faults' random targets
 	options  Options
 	schedule string // the file with the faults of the first run
 	progress io.Writer
 	result   Result
-	run      func(context.Context, test) (*harness.Judgement, *reports.Run, error)
+	runner   trial.Runner
 
 	wanted    recurrence.Identity // the violation that the checker of the result must find
 	decides   bool                // that violation gives the run its title
@@ -88,24 +85,29 @@ type search struct {
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
 // ctx ends. The link runs/latest then points to the failed run of that test, or else to the given run.
-func Run(ctx context.Context, dir harness.Directory, options Options, progress io.Writer) (*Result, error) {
+func Run(
+	ctx context.Context, runner trial.Runner, dir rundir.Directory, options Options, progress io.Writer,
+) (*Result, error) {
 	if options.Budget < 0 {
-		return nil, harness.InvalidValue("budget", options.Budget, "a duration such as 10m, or 0 for no limit")
+		return nil, plans.InvalidValue("budget", options.Budget, "a duration such as 10m, or 0 for no limit")
 	}
 	path, err := filepath.EvalSymlinks(string(dir)) // the first trial moves the link runs/latest
 	if err != nil {
 		return nil, fmt.Errorf("find the run to shrink: %w", err)
 	}
-	s, first, err := open(harness.Directory(path), options, progress)
+	s, first, err := open(rundir.Directory(path), options, progress)
 	if err != nil {
 		return nil, err
 	}
+	s.runner = runner
+	ctx, end := runner.Begin(ctx, &s.plan)
+	defer end()
 	if options.Budget > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, options.Budget)
 		defer cancel()
 	}
-	if err := s.testOf(first).validate(); err != nil { // such as a system that a Go program has registered
+	if err := runner.Validate(s.testOf(first)); err != nil { // such as a system that a Go program has registered
 		return nil, fmt.Errorf("%s cannot be repeated by this program: %w", dir, err)
 	}
 	defer s.linkLatest(path)
@@ -118,7 +120,7 @@ func Run(ctx context.Context, dir harness.Directory, options Options, progress i
 		return nil, fmt.Errorf("%w, because the time for shrinking ended during the first repetition", ErrNotAgain)
 	}
 	if !fails && s.otherwise != "" {
-		return s.unchanged(harness.Directory(path))
+		return s.unchanged(rundir.Directory(path))
 	}
 	if !fails {
 		return nil, fmt.Errorf("%w in %s", ErrNotAgain, words.Plural(s.result.Trials, "run"))
@@ -160,7 +162,7 @@ func (s *search) minimize(ctx context.Context, c minimize.Case) (minimize.Case, 
 }
 
 // unchanged returns the first run as the result.
-func (s *search) unchanged(dir harness.Directory) (*Result, error) {
+func (s *search) unchanged(dir rundir.Directory) (*Result, error) {
 	facts, err := rundir.LoadFacts(dir)
 	if err != nil {
 		return nil, err
@@ -173,8 +175,8 @@ func (s *search) unchanged(dir harness.Directory) (*Result, error) {
 }
 
 // open reads what a run directory says about its test.
-func open(dir harness.Directory, options Options, progress io.Writer) (*search, minimize.Case, error) {
-	plan, err := harness.LoadPlan(dir.Plan())
+func open(dir rundir.Directory, options Options, progress io.Writer) (*search, minimize.Case, error) {
+	plan, err := plans.Load(dir.Plan())
 	if err != nil {
 		return nil, minimize.Case{}, err
 	}
@@ -182,12 +184,13 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	if err != nil {
 		return nil, minimize.Case{}, err
 	}
-	digest, err := harness.LoadDigest(dir)
+	judgement, err := rundir.LoadJudgement(dir)
 	if err != nil {
-		return nil, minimize.Case{}, err
+		return nil, minimize.Case{}, fmt.Errorf("only a run with a verdict can be shrunk: %w", err)
 	}
-	if digest.Verdict != harness.StatusInvalid.String() {
-		return nil, minimize.Case{}, &harness.UsageError{
+	digest := rundir.Digest{}.Judged(judgement.Verdict, judgement.Headline, judgement.Results)
+	if digest.Verdict != rundir.StatusInvalid.String() {
+		return nil, minimize.Case{}, &plans.UsageError{
 			Reason: fmt.Sprintf("%s: the verdict is %q, and only an invalid run can be shrunk", dir, digest.Verdict),
 		}
 	}
@@ -195,14 +198,13 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
 	}
 	if facts.Virtual { // The former simulator of the reference node has saved the cluster of real runs.
-		plan.Cluster = virtual.Cluster
+		plan.Cluster = plans.Virtual
 	}
 	s := &search{plan: plan, options: options, progress: progress}
 	s.seeded = facts.InVirtualTime()
-	s.run = runOnce
 	s.result.Checker = cmp.Or(options.Checker, digest.By[0])
 	if !slices.Contains(digest.By, s.result.Checker) {
-		return nil, minimize.Case{}, harness.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
+		return nil, minimize.Case{}, plans.InvalidValue("checker", s.result.Checker, "one that found a violation: "+
 			strings.Join(digest.By, ", "))
 	}
 	s.schedule = dir.Resolved()
@@ -223,30 +225,26 @@ func open(dir harness.Directory, options Options, progress io.Writer) (*search, 
 	if !s.seeded && facts.Alarm != nil && s.script == nil {
 		s.stopped = facts.Alarm.At
 	}
+	s.loadFailure(dir, judgement, faults.Steps)
 	return s, minimize.Case{
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
 		Keys: plan.Keys, Rate: plan.Rate,
-	}, s.loadFailure(dir, faults.Steps)
+	}, nil
 }
 
 // loadFailure reads how the first run has failed, and during which of its steps.
-func (s *search) loadFailure(dir harness.Directory, steps []schedule.Step) error {
-	judgement, err := rundir.LoadJudgement(dir)
-	if err != nil {
-		return err
-	}
+func (s *search) loadFailure(dir rundir.Directory, judgement *rundir.Judgement, steps []schedule.Step) {
 	s.wanted = recurrence.IdentityOf(kindOf(judgement, s.result.Checker), judgement.Results)
 	s.decides = s.wanted.Kind == judgement.Kind
 	finding, found := firstFinding(judgement.Results, s.result.Checker)
 	if run, err := rundir.Load(dir); found && err == nil { // without the history, shrinking only takes longer
 		s.suspects = suspects(steps, run.History.Events, finding)
 	}
-	return nil
 }
 
 // restoreRoles lets steps that depend on the leader or on an event target their roles again, instead of the nodes that
 // had these roles, because another node may lead in the next real run.
-func restoreRoles(resolved []schedule.Step, dir harness.Directory) {
+func restoreRoles(resolved []schedule.Step, dir rundir.Directory) {
 	planned, err := schedule.Load(dir.Schedule())
 	if err != nil || len(planned.Steps) != len(resolved) {
 		return

@@ -15,21 +15,23 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
 
 // simulated returns the directory of a simulated run, with a schedule that has a seed of its own.
-func simulated(t *testing.T, workload string) (harness.Plan, harness.Directory) {
+func simulated(t *testing.T, workload string) (plans.Plan, rundir.Directory) {
 	t.Helper()
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)
-	plan := harness.DefaultPlan()
-	plan.Cluster = virtual.Cluster
+	plan := plans.Default()
+	plan.Cluster = plans.Virtual
 	plan.LinkDelay = 20 * time.Millisecond // Followers lag, so that local reads are stale.
 	plan.Workload, plan.Seed, plan.TimeLimit, plan.Rate, plan.Runs = workload, 1, 10*time.Second, 100, t.TempDir()
 	plan.Schedule = filepath.Join(t.TempDir(), "schedule.yaml")
@@ -43,26 +45,26 @@ func simulated(t *testing.T, workload string) (harness.Plan, harness.Directory) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	return plan, harness.Directory(report.Dir)
+	return plan, rundir.Directory(report.Dir)
 }
 
 func TestASimulatedRunBecomesSmallerAndFailsAgain(t *testing.T) {
 	plan, dir := simulated(t, "local-reads") // it demands more of stale reads than the node promises
-	result, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: plan.Runs}, io.Discard)
+	result, err := Run(t.Context(), harness.Runner{IsStandalone: true}, dir, Options{Confidence: 0.9, Runs: plan.Runs}, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if result.Checker != "linearizability" || result.BudgetEnded || len(result.After.Steps) > 1 || result.After.TimeLimit > time.Second {
 		t.Errorf("%+v", result)
 	}
-	if _, err := Run(t.Context(), dir, Options{Checker: "exits"}, io.Discard); err == nil {
+	if _, err := Run(t.Context(), harness.Runner{IsStandalone: true}, dir, Options{Checker: "exits"}, io.Discard); err == nil {
 		t.Error("shrunk for a checker that had found nothing")
 	}
 }
 
 func TestOnlyAnInvalidRunIsShrunk(t *testing.T) {
 	_, dir := simulated(t, "register")
-	if _, err := Run(t.Context(), dir, Options{}, io.Discard); err == nil || errors.Is(err, ErrNotAgain) {
+	if _, err := Run(t.Context(), harness.Runner{IsStandalone: true}, dir, Options{}, io.Discard); err == nil || errors.Is(err, ErrNotAgain) {
 		t.Errorf("a valid run: %v", err)
 	}
 }
@@ -73,7 +75,7 @@ func TestFaultsKeepTheirSeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if faults := s.testOf(first).options.Faults; faults.Seed != 7 {
+	if faults := s.testOf(first).Faults; faults.Seed != 7 {
 		t.Errorf("seed %d", faults.Seed)
 	}
 }
@@ -86,7 +88,7 @@ func (f atFirst) Write(p []byte) (int, error) { f(); return len(p), nil }
 func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
 	plan, dir := simulated(t, "local-reads")
 	ctx, cancel := context.WithCancel(t.Context())
-	result, err := Run(ctx, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
+	result, err := Run(ctx, harness.Runner{IsStandalone: true}, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
 	if err != nil || result.Command == "" || len(result.After.Steps) != 1 {
 		t.Errorf("%+v, %v", result, err)
 	}
@@ -95,17 +97,17 @@ func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
 func TestARunOfAnotherProgramIsNoTestThatPasses(t *testing.T) {
 	plan, dir := simulated(t, "local-reads")
 	plan.System = "TestStore" // as package simulation saves it
-	if err := plan.Save(dir.Plan()); err != nil {
+	if err := harness.SavePlan(&plan, dir.Plan()); err != nil {
 		t.Fatal(err)
 	}
-	_, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: plan.Runs}, io.Discard)
+	_, err := Run(t.Context(), harness.Runner{IsStandalone: true}, dir, Options{Confidence: 0.9, Runs: plan.Runs}, io.Discard)
 	if err == nil || errors.Is(err, ErrNotAgain) || !strings.Contains(err.Error(), "TestStore") {
 		t.Error(err)
 	}
 }
 
 func TestARealRunIsRepeatedWithTheRolesThatDependOnItsLeader(t *testing.T) {
-	dir := harness.Directory(t.TempDir())
+	dir := rundir.Directory(t.TempDir())
 	planned := schedule.Schedule{Steps: []schedule.Step{
 		{Fault: "kill", Target: schedule.Leader}, {Fault: "kill", Target: schedule.One},
 		{Fault: "pause", Target: schedule.Origin, When: &schedule.Trigger{State: schedule.Elected}},
@@ -121,8 +123,8 @@ func TestARealRunIsRepeatedWithTheRolesThatDependOnItsLeader(t *testing.T) {
 }
 
 func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
-	judged := func(results ...checkers.Result) *harness.Judgement {
-		j := &harness.Judgement{Verdict: "invalid", Results: results}
+	judged := func(results ...checkers.Result) *rundir.Judgement {
+		j := &rundir.Judgement{Verdict: "invalid", Results: results}
 		j.Title, j.Kind = verdict.TitleOf(j.Verdict, results, new(checkers.Run), nil)
 		return j
 	}
@@ -135,7 +137,7 @@ func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
 		Checker: "exits", Verdict: checkers.Invalid, Evidence: &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{}}},
 	}
 	for name, c := range map[string]struct {
-		first, again *harness.Judgement
+		first, again *rundir.Judgement
 		same         bool
 	}{
 		"the same anomaly":            {judged(stale), judged(stale, crash), true},
@@ -145,15 +147,22 @@ func TestOnlyAFailureOfTheSameKindCounts(t *testing.T) {
 		"a checker that came second":  {judged(crash, stale), judged(stale), true},
 		"another anomaly came second": {judged(crash, stale), judged(crash, lost), false},
 	} {
-		dir := harness.Directory(t.TempDir())
-		if err := rundir.SaveJudgement(dir, c.first); err != nil {
-			t.Fatal(err)
-		}
 		s := &search{result: Result{Checker: stale.Checker}}
-		if err := s.loadFailure(dir, nil); err != nil || s.isSame(c.again) != c.same {
-			t.Errorf("%s: want %t (%v)", name, c.same, err)
+		s.loadFailure(rundir.Directory(t.TempDir()), c.first, nil)
+		if s.isSame(c.again) != c.same {
+			t.Errorf("%s: want %t", name, c.same)
 		}
 	}
+}
+
+// fakeRunner gives each test a verdict without running it.
+type fakeRunner struct {
+	harness.Runner
+	judge func(trial.Test) *rundir.Judgement
+}
+
+func (r fakeRunner) Run(_ context.Context, t trial.Test) (*trial.Outcome, error) {
+	return &trial.Outcome{Test: t, Judgement: r.judge(t), Run: new(reports.Run)}, nil
 }
 
 func TestTheSmallestTestIsTriedWithoutEachOfItsConditions(t *testing.T) {
@@ -169,12 +178,12 @@ func TestTheSmallestTestIsTriedWithoutEachOfItsConditions(t *testing.T) {
 	s.result.After, s.result.Runs, s.result.Report = first, 1, dir.Report()
 	s.plan.LinkDelay = 20 * time.Millisecond
 	s.plan.Settings = []string{"snapshot-entries=20"}
-	s.run = func(_ context.Context, t test) (*harness.Judgement, *reports.Run, error) {
-		if t.plan.LinkDelay == 0 {
-			return new(harness.Judgement), nil, nil
+	s.runner = fakeRunner{judge: func(t trial.Test) *rundir.Judgement {
+		if t.Plan.LinkDelay == 0 {
+			return new(rundir.Judgement)
 		}
-		return failure, new(reports.Run), nil
-	}
+		return failure
+	}}
 	tried := s.tryConditions(t.Context())
 	want := []rundir.Condition{{Name: "a link delay of 20ms", Needed: true, Runs: 3}, {Name: "snapshot-entries=20", Runs: 1}}
 	if !slices.Equal(tried, want) || len(s.plan.Settings) != 1 || s.result.Report != dir.Report() {
@@ -203,28 +212,28 @@ func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
 	if err := rundir.SaveJudgement(dir, first); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := harness.LoadPlan(dir.Plan())
+	plan, err := plans.Load(dir.Plan())
 	if err != nil {
 		t.Fatal(err)
 	}
 	plan.TimeLimit = 4 * time.Second
-	if err := plan.Save(dir.Plan()); err != nil {
+	if err := harness.SavePlan(&plan, dir.Plan()); err != nil {
 		t.Fatal(err)
 	}
-	result, err := Run(t.Context(), dir, Options{Confidence: 0.9, Runs: t.TempDir()}, io.Discard)
+	result, err := Run(t.Context(), harness.Runner{IsStandalone: true}, dir, Options{Confidence: 0.9, Runs: t.TempDir()}, io.Discard)
 	if err != nil || result.Otherwise == "" || result.After.String() != result.Before.String() || result.Command == "" {
 		t.Errorf("%+v, %v", result, err)
 	}
 }
 
 func TestAnotherCrashIsAnotherFailure(t *testing.T) {
-	crash := func(line string) *harness.Judgement {
+	crash := func(line string) *rundir.Judgement {
 		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{
 			{Exit: &histories.Exit{Tail: []string{"the member was removed"}}, Excused: "a process may exit after step 1"},
 			{Exit: &histories.Exit{Tail: []string{line}}},
 		}}
 		results := []checkers.Result{{Checker: "exits", Verdict: checkers.Invalid, Evidence: exits}}
-		return &harness.Judgement{Verdict: "invalid", Kind: "crash", Results: results}
+		return &rundir.Judgement{Verdict: "invalid", Kind: "crash", Results: results}
 	}
 	s := search{wanted: recurrence.IdentityOf("crash", crash("panic: commit 7 is beyond the log").Results)}
 	s.result.Checker = "exits"
@@ -237,7 +246,7 @@ func TestAnotherCrashIsAnotherFailure(t *testing.T) {
 }
 
 func TestOtherKindsCountOnlyIfTheUnchangedRealTestHasNothingElse(t *testing.T) {
-	lost := &harness.Judgement{Verdict: "invalid", Kind: "lost-write", Results: []checkers.Result{
+	lost := &rundir.Judgement{Verdict: "invalid", Kind: "lost-write", Results: []checkers.Result{
 		{Checker: "linearizability", Verdict: checkers.Invalid},
 	}}
 	accept := Options{AcceptOtherKinds: true}
@@ -252,11 +261,9 @@ func TestOtherKindsCountOnlyIfTheUnchangedRealTestHasNothingElse(t *testing.T) {
 	} {
 		s := c.search
 		s.wanted.Kind, s.decides, s.result.Checker = "stale-read", true, "linearizability"
-		s.run = func(context.Context, test) (*harness.Judgement, *reports.Run, error) {
-			return lost, new(reports.Run), nil
-		}
+		s.runner = fakeRunner{judge: func(trial.Test) *rundir.Judgement { return lost }}
 		for run := 1; run <= otherFailures; run++ {
-			failed, _, err := s.runUntilFailure(t.Context(), test{}, 1)
+			failed, _, err := s.runUntilFailure(t.Context(), trial.Test{}, 1)
 			if want := c.counts && run == otherFailures; err != nil || (failed != nil) != want {
 				t.Errorf("%s, run %d: want %t (%v)", name, run, want, err)
 			}
@@ -266,7 +273,7 @@ func TestOtherKindsCountOnlyIfTheUnchangedRealTestHasNothingElse(t *testing.T) {
 
 func TestTheLatestRunIsTheSmallestFailureOrElseTheOriginal(t *testing.T) {
 	runs := t.TempDir()
-	smallest := harness.Directory(filepath.Join(runs, "smallest"))
+	smallest := rundir.Directory(filepath.Join(runs, "smallest"))
 	for report, want := range map[string]string{"": "original", smallest.Report(): "smallest"} {
 		s := search{options: Options{Runs: runs}, result: Result{Report: report}}
 		s.linkLatest(filepath.Join(runs, "original"))

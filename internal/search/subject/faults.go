@@ -7,11 +7,10 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
-	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -29,11 +28,14 @@ func (s *Subject) CheckFaults() error {
 	if s.Set[plankey.Nemesis] {
 		plan.RequireFaults()
 	}
+	circumstances := plan.Circumstances(s.Works)
+	circumstances.Survey = s.survey()
 	if plan.Schedule != "" {
 		// The user has asked for the faults of a schedule, whatever the system claims.
-		return plan.CheckFaults(s.Described.Works, s.Described.Survey)
+		circumstances.Works = s.Described.Works
+		circumstances.Survey = s.Described.Survey
 	}
-	return plan.CheckFaults(s.Works, s.survey())
+	return s.Described.Faults.CheckNamed(circumstances)
 }
 
 // survey returns what the cluster supports in drawn tests. In real time it omits the limit on I/O if the fault "disk"
@@ -96,7 +98,7 @@ func (s *Subject) worksCached(fault schedule.Fault, params schedule.Params) bool
 // end of a process or about its disk, unless the user asks for such a fault by its name or its group.
 func (s *Subject) claims(about *schedule.About, params schedule.Params) bool {
 	mayEnd := about.MayEnd != nil && about.MayEnd(params)
-	hitsDisk := slices.Contains(about.Abilities(), agent.Disks) || slices.Contains(about.Abilities(), faultspec.LimitIO)
+	hitsDisk := slices.Contains(about.Abilities(), faultspec.Disks) || slices.Contains(about.Abilities(), faultspec.LimitIO)
 	needsData := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
 	asked := s.Set[plankey.Nemesis] && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)
@@ -123,7 +125,7 @@ func (s *Subject) Survivable(entries []string) []string {
 	}
 	return lists.Filter(entries, func(entry string) bool {
 		alone := schedule.Schedule{Random: []schedule.RandomSteps{{From: []string{entry}}}}
-		circumstances := schedule.Circumstances{Nodes: explore.NodeNames(s.Plan.Nodes), Works: s.Described.Works}
+		circumstances := schedule.Circumstances{Nodes: plans.NodeNames(s.Plan.Nodes), Works: s.Described.Works}
 		isSupported := alone.CheckNamed(circumstances) == nil
 		needsRelease := slices.Contains(schedule.FaultsIn(entry), "upgrade") && s.Plan.UpgradeTo == ""
 		return isSupported && !needsRelease && !slices.ContainsFunc(schedule.FaultsIn(entry), isUnclaimed)

@@ -4,8 +4,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -40,13 +41,13 @@ const (
 
 // CalibrationPlan returns the plan of a short run without faults, with which a search measures the system. Unless the
 // user has set a rate, the clients of a run in real time send as many requests as the system can serve.
-func (s *Subject) CalibrationPlan() harness.Plan {
+func (s *Subject) CalibrationPlan() plans.Plan {
 	plan := s.Plan
 	plan.Nemesis = []string{"none"}
 	plan.Schedule = ""
 	plan.UpgradeTo = ""
 	plan.TimeLimit = calibrationLength
-	plan.Load = harness.DefaultPlan().Load
+	plan.Load = plans.Default().Load
 	plan.Idle = 0
 	plan.Preload = 0
 	plan.MinOK = 1
@@ -62,7 +63,7 @@ func (s *Subject) CalibrationPlan() harness.Plan {
 	}
 	resized := plan
 	resized.Nodes = s.calibrationSize()
-	if resized.Validate() != nil {
+	if s.Runner.Validate(trial.Test{Plan: resized}) != nil {
 		// Another value of the plan rules out this size, so the calibration keeps the nodes of the plan.
 		return plan
 	}
@@ -70,10 +71,15 @@ func (s *Subject) CalibrationPlan() harness.Plan {
 }
 
 // WithNodes returns the plan of the calibration for a number of nodes.
-func (s *Subject) WithNodes(nodes int) *harness.Plan {
+func (s *Subject) WithNodes(nodes int) *plans.Plan {
 	plan := s.CalibrationPlan()
 	plan.Nodes = nodes
 	return &plan
+}
+
+// ValidateSize returns an error if no test can have a number of nodes.
+func (s *Subject) ValidateSize(nodes int) error {
+	return s.Runner.Validate(trial.Test{Plan: *s.WithNodes(nodes)})
 }
 
 // calibrationSize returns the smallest size of the system that can lose a node. If the system declares only smaller
@@ -93,7 +99,7 @@ func (s *Subject) calibrationSize() int {
 // of the system. rate is in operations per second, and length is how long the clients run. Values that the user has set
 // take precedence. Most bugs need no more than this test, and a short search has too few tests to leave it to chance
 // whether one of them isolates a leader that has clients.
-func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
+func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (plans.Plan, schedule.Schedule) {
 	election := s.System.ElectionOf(seed).Round(time.Millisecond)
 	plan := s.Plan
 	plan.NemesisInterval = basicElectionsPerFault * election
@@ -118,13 +124,13 @@ func (s *Subject) Basic(seed uint64, rate float64, length time.Duration) (harnes
 	// Draw lowers the required number of successful operations, as it does for every other drawn test.
 	fixed := s.Set.With(plankey.All...)
 	fixed[plankey.MinOK] = s.Set[plankey.MinOK]
-	return plan.Draw(seed, s.System, fixed)
+	return s.Draw(plan, seed, s.System, fixed)
 }
 
 // LowerSnapshots sets --library-snapshots in plan to the given number of log entries, if the system is a user's program
 // whose Raft library has hooks for that, and the user has not set the flag. The built-in nodes have settings of their
 // own instead.
-func (s *Subject) LowerSnapshots(plan *harness.Plan, entries int) {
+func (s *Subject) LowerSnapshots(plan *plans.Plan, entries int) {
 	if s.HasMachines.Load() && s.Plan.SystemFile != "" && !s.Set[plankey.LibrarySnapshots] {
 		plan.LibrarySnapshots = entries
 	}

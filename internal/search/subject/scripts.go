@@ -125,7 +125,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, s.canReset())
 	t.Faults.Script.May = sequels
 	t.Plan = plan
-	if err := t.Options().Validate(plan); err != nil {
+	if err := s.Runner.Validate(t); err != nil {
 		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
 	}
 	return t, support

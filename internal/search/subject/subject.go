@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -56,12 +56,14 @@ const MinBudgetForProbes = 5 * time.Minute
 // Subject is what a search knows about its system, and what the user has asked of it. The calibration completes it,
 // and tests that do not start narrow System. It has no lock, so the search holds its own while tests run.
 type Subject struct {
+	// Runner validates and runs the tests.
+	Runner trial.Runner
 	// Plan has the values that all tests share.
-	Plan harness.Plan
+	Plan plans.Plan
 	// Set has the keys whose values the user has fixed for every test.
 	Set plankey.Set
 	// Described says what the system promises, and which faults its cluster supports.
-	Described harness.Description
+	Described trial.Description
 	// System is the space from which tests are drawn.
 	System explore.System
 	// Timing has the parameters for the kind of time in which the tests run.
@@ -105,7 +107,7 @@ func (s *Subject) UseDeclaredSizes() error {
 		s.System.Sizes = nil
 	}
 	for _, size := range s.System.Sizes {
-		if err := s.WithNodes(size).Validate(); err != nil {
+		if err := s.ValidateSize(size); err != nil {
 			return fmt.Errorf("cluster-sizes has %d: %w", size, err)
 		}
 	}

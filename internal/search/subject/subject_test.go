@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -31,7 +32,7 @@ func TestShardsShareNoTest(t *testing.T) {
 	const shards, testsPerShard = 3, 10
 	seen := make(map[uint64]bool)
 	for shard := 1; shard <= shards; shard++ {
-		s := &subject.Subject{Plan: harness.Plan{Seed: 7}, Shard: shard, Shards: shards}
+		s := &subject.Subject{Plan: plans.Plan{Seed: 7}, Shard: shard, Shards: shards}
 		for range testsPerShard {
 			seen[s.NextSeed()] = true
 		}
@@ -74,7 +75,7 @@ func TestAnUnsupportedRuleSaysWhetherTheSystemOrTheMachineIsTheCause(t *testing.
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := subjecttest.Calibrated(harness.DefaultPlan(), c.durable)
+			s := subjecttest.Calibrated(harness.Runner{}, plans.Default(), c.durable)
 			s.Described.Survey["n1"] = slices.Concat(c.missing, s.Described.Survey["n1"])
 			rule := mustFindRule(t, c.rule)
 			got := s.SupportOfRule(rule)
@@ -92,7 +93,7 @@ func TestAnUnsupportedRuleSaysWhetherTheSystemOrTheMachineIsTheCause(t *testing.
 }
 
 func TestVirtualTimeNamesTheMissingKeyOrKindOfFault(t *testing.T) {
-	s := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	s := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 	s.Described.Survey = (&virtual.System{Adapter: example.System{}, Data: "data"}).Survey()
 	for name, want := range map[string]string{
 		"snapshot-is-sent-again": "cluster: it needs the fault packet with kind=reset",
@@ -108,7 +109,7 @@ func TestVirtualTimeNamesTheMissingKeyOrKindOfFault(t *testing.T) {
 }
 
 func TestAScriptIsRefusedIfItNeedsAPromiseThatTheSystemDoesNotMake(t *testing.T) {
-	s := subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */)
+	s := subjecttest.Calibrated(harness.Runner{}, plans.Default(), false /* isDurable */)
 	s.System.Sizes = []int{3, 5}
 	// Each rule maps to a part of the reason for its refusal, or to "" if it must work.
 	for name, want := range map[string]string{
@@ -131,7 +132,7 @@ func TestAScriptIsRefusedIfItNeedsAPromiseThatTheSystemDoesNotMake(t *testing.T)
 }
 
 func TestAScriptOfThreeNodesRunsOnTheBestDeclaredSize(t *testing.T) {
-	s := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	s := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 	rule := mustFindRule(t, "log-survives-restart")
 	for _, c := range []struct {
 		name  string
@@ -165,7 +166,7 @@ func TestARuleHasOnlyTheFurtherRoundsThatTheSystemPromisesToSurvive(t *testing.T
 		{isDurable: true, survives: "empty-node", want: "rejoin idle-restart idle-wipe"},
 	} {
 		t.Run(fmt.Sprintf("isDurable=%v,survives=%v", c.isDurable, c.survives), func(t *testing.T) {
-			s := subjecttest.Calibrated(harness.DefaultPlan(), c.isDurable)
+			s := subjecttest.Calibrated(harness.Runner{}, plans.Default(), c.isDurable)
 			s.System.Survives = strings.Fields(c.survives)
 			scripted, support := s.ScriptTest(rule, 1)
 			if !support.Works {

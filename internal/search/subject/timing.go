@@ -3,7 +3,7 @@ package subject
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/plans"
 )
 
 // Timing holds the parameters that differ between a search in virtual time and one in real time.
@@ -89,7 +89,7 @@ var virtualTime = Timing{
 
 // TimingOf returns the parameters for a kind of cluster.
 func TimingOf(cluster string) Timing {
-	if cluster == virtual.Cluster {
+	if cluster == plans.Virtual {
 		return virtualTime
 	}
 	return realTime

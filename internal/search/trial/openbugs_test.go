@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -24,7 +23,7 @@ func violating(i invariants.Invariant, events ...invariants.Event) checkers.Resu
 func withLostHook(cause string, results ...checkers.Result) *Outcome {
 	counts := lists.Map(shipped.OfLibraries(), func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	return &Outcome{
-		Judgement: &harness.Judgement{Results: results, Known: counts}, Run: new(reports.Run),
+		Judgement: &rundir.Judgement{Results: results, Known: counts}, Run: new(reports.Run),
 		Facts: rundir.Facts{Program: &rundir.Program{LostChecks: []string{cause}}},
 	}
 }

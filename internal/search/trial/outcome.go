@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
@@ -22,10 +21,13 @@ import (
 type Outcome struct {
 	Test
 	// Judgement, Run, Facts and Code are the verdict, the report, the recorded facts and the code coverage of the run.
-	Judgement *harness.Judgement
+	Judgement *rundir.Judgement
 	Run       *reports.Run
 	Facts     rundir.Facts
 	Code      statements.Profile
+	// HasNewLimits is true if the nodes did not start with something that the [Description] offers, such as disk faults.
+	// The test has then run without that.
+	HasNewLimits bool
 	// Took is the real time that the test took, including its start and its checks.
 	Took time.Duration
 	// WasOverloaded is true if the machine was overloaded during the test.
@@ -52,7 +54,7 @@ type Outcome struct {
 var ErrStuck = errors.New("the test was still stuck when the search ended it")
 
 // LoadOutcome reads the history, the facts and the verdict of a run directory.
-func LoadOutcome(dir harness.Directory) (*Outcome, error) {
+func LoadOutcome(dir rundir.Directory) (*Outcome, error) {
 	run, runErr := rundir.Load(dir)
 	judgement, judgementErr := rundir.LoadJudgement(dir)
 	if err := errors.Join(runErr, judgementErr); err != nil {
@@ -67,11 +69,11 @@ func (o *Outcome) Title() string {
 }
 
 // Report returns the path of the page of the run.
-func (o *Outcome) Report() string { return harness.Directory(o.Run.Dir).Report() }
+func (o *Outcome) Report() string { return rundir.Directory(o.Run.Dir).Report() }
 
 // Redraw writes the reports of the run, which a search omits at first. If it succeeds, it replaces o.Run.
-func (o *Outcome) Redraw() error {
-	_, run, err := harness.Redraw(harness.Directory(o.Run.Dir))
+func (o *Outcome) Redraw(runner Runner) error {
+	_, run, err := runner.Redraw(rundir.Directory(o.Run.Dir))
 	if err == nil {
 		o.Run = run
 	}

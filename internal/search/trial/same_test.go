@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -15,7 +15,7 @@ import (
 func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
 	failed := func(kind, lastLine string) (*Outcome, results.Failure) {
 		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{lastLine}}}}}
-		j := &harness.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
+		j := &rundir.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
 		return &Outcome{Judgement: j, Run: new(reports.Run)}, tally.FailureOf(j, &j.Results[0])
 	}
 	for kind, want := range map[string]bool{"lost-write": true, "crash": false} {
@@ -33,7 +33,7 @@ func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
 
 func TestATimeoutOnABusyMachineDoesNotRepeatAFailure(t *testing.T) {
 	results := []checkers.Result{{Checker: "service", Verdict: checkers.Invalid, Timed: true}}
-	o := &Outcome{Judgement: &harness.Judgement{Kind: "no-service", Results: results}, Run: new(reports.Run)}
+	o := &Outcome{Judgement: &rundir.Judgement{Kind: "no-service", Results: results}, Run: new(reports.Run)}
 	for overloaded, want := range map[bool]recurrence.Answer{false: recurrence.Fails, true: recurrence.Inconclusive} {
 		o.WasOverloaded = overloaded
 		if got, _ := o.AnswerTo(o.Failure()); got != want {

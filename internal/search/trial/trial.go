@@ -1,5 +1,5 @@
-// Package trial has the two values that the parts of a search exchange: a [Test] that is to run, and the [Outcome] of
-// one that has run. It chooses nothing itself.
+// Package trial has what the parts of a search exchange: a [Test] that is to run, the [Runner] that runs it, and
+// its [Outcome]. It chooses nothing itself.
 package trial
 
 import (
@@ -8,15 +8,16 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Test is a run that a search has chosen. If Faults is not empty, it replaces the faults of Plan.
 type Test struct {
-	Plan   harness.Plan
+	Plan   plans.Plan
 	Faults schedule.Schedule
 	Role   Role
 	// Number replaces the seed in the name of the test, if other tests have the same seed. If it is 0, the seed
@@ -24,12 +25,14 @@ type Test struct {
 	Number uint64
 
 	// HasFailovers keeps the failovers that a test with the role [Calibration] would otherwise omit. Tests with other
-	// roles ignore it. See the field OmitFailovers of [harness.RunOptions].
+	// roles ignore it.
 	HasFailovers bool
 	// HasDrawnValues is true if the size, the settings or the groups were drawn, and so may explain a failed start.
 	HasDrawnValues bool
 	// OutlastsBudget is true if the test must not be interrupted when the budget ends.
 	OutlastsBudget bool
+	// NeedsNewProcess is true if a simulator that has run other tests must not run this one.
+	NeedsNewProcess bool
 }
 
 // A Role says why a test runs.
@@ -47,14 +50,10 @@ const (
 	Control
 )
 
-// RunOptions apply to every test. The install command has already run when the system was described, and concurrent
-// runs must not repeat it. Reports are omitted, because the search writes them only for the runs that it keeps.
-var RunOptions = harness.RunOptions{Installed: true, OmitReports: true}
-
 // LoadTest returns the test that is saved in a run directory. Its plan refers to the copies of the system file and the
 // schedule in that directory.
-func LoadTest(dir harness.Directory) (t Test, err error) {
-	t.Plan, err = harness.LoadPlan(dir.Plan())
+func LoadTest(dir rundir.Directory) (t Test, err error) {
+	t.Plan, err = plans.Load(dir.Plan())
 	if err != nil {
 		return t, err
 	}
@@ -66,28 +65,16 @@ func LoadTest(dir harness.Directory) (t Test, err error) {
 	return t, err
 }
 
-// Options returns the options with which the test runs.
-func (t *Test) Options() harness.RunOptions {
-	options := RunOptions
-	options.OmitFailovers = t.Role == Calibration && !t.HasFailovers
-	if t.Faults.HasFaults() {
-		options.Faults = &t.Faults
-	}
-	return options
-}
-
 // RunAndDiscard runs a test that is not part of any result, and removes its directory as far as it can.
-func (t *Test) RunAndDiscard(ctx context.Context) (*Outcome, error) {
-	plan := t.Plan
-	plan.Hold = 0
-	result, err := t.Options().Run(ctx, plan)
+func (t Test) RunAndDiscard(ctx context.Context, runner Runner) (*Outcome, error) {
+	t.Plan.Hold = 0
+	o, err := runner.Run(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	_ = os.RemoveAll(result.Report.Dir)
-	return &Outcome{
-		Test: *t, Judgement: result.Judgement, Run: result.Report, Facts: result.Facts, Interrupted: ctx.Err() != nil,
-	}, nil
+	_ = os.RemoveAll(o.Run.Dir)
+	o.Interrupted = ctx.Err() != nil
+	return o, nil
 }
 
 // SnapshotSetting matches the names of the settings that decide how often a system takes snapshots.
@@ -111,6 +98,6 @@ func (t *Test) Rule() string {
 func ClustersOf(nodes int) string { return "clusters of " + words.Plural(nodes, "node") }
 
 // ValuesOf lists the size and the settings of a plan, as in "3 nodes, batch=1".
-func ValuesOf(plan *harness.Plan) string {
+func ValuesOf(plan *plans.Plan) string {
 	return strings.Join(append([]string{words.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
 }

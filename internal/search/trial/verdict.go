@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -47,7 +46,7 @@ func (o *Outcome) AffectsResult() bool {
 	// The warnings of an interrupted test do not count.
 	hasWarning := len(test.Warnings) > 0 && !o.Interrupted
 	isUndecided := test.Outcome == tally.Undecided
-	obstructsSearch := test.Obstacle.Status != harness.StatusValid
+	obstructsSearch := test.Obstacle.Status != rundir.StatusValid
 	return !isUndecided || o.Stuck || hasWarning || o.HasKnown() || obstructsSearch
 }
 
@@ -76,11 +75,11 @@ func (o *Outcome) IsSuspect(violation *checkers.Result) bool {
 }
 
 // FailsLike reports whether a test has the same violation as another one.
-func (o *Outcome) FailsLike(other *harness.Judgement) bool {
+func (o *Outcome) FailsLike(other *rundir.Judgement) bool {
 	return o.Violation(nil) != nil && identityOf(o.Judgement).Matches(identityOf(other))
 }
 
-func identityOf(j *harness.Judgement) recurrence.Identity {
+func identityOf(j *rundir.Judgement) recurrence.Identity {
 	return recurrence.IdentityOf(j.Kind, j.Results)
 }
 

@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestOnlyACrashNeedsTheSameReasonToFailLikeAnotherTest(t *testing.T) {
-	withExit := func(kind, line string) *harness.Judgement {
+	withExit := func(kind, line string) *rundir.Judgement {
 		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{line}}}}}
-		return &harness.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
+		return &rundir.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
 	}
 	for kind, want := range map[string]bool{"stale-read": true, "crash": false} {
 		o := &Outcome{Judgement: withExit(kind, "panic: the snapshot is missing")}

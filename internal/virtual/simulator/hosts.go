@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -35,7 +35,7 @@ func newHosts(names []string, ports []clusters.Port, network *kernel.Network) *h
 	}
 }
 
-func (h *hosts) Kind() string                   { return virtual.Cluster }
+func (h *hosts) Kind() string                   { return plans.Virtual }
 func (h *hosts) Nodes() []string                { return h.names }
 func (h *hosts) Host(node string) clusters.Host { return h.nodes[node] }
 func (h *hosts) Dial(_, to, port string) string { return h.Listen(to, port) }

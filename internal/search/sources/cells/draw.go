@@ -5,9 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -67,7 +68,7 @@ func (s *Source) cellTest(original rules.Rule, seed uint64, isVaried bool) trial
 	s.allowOptions(&t, rule, drawnOptions, random)
 	s.drawWorkload(&t.Plan, rule, hasLargeEntries, random)
 
-	if t.Options().Validate(t.Plan) != nil {
+	if s.subject.Runner.Validate(t) != nil {
 		// The system or the user rules out one of these choices, so fall back to the test that New has checked.
 		// Large entries are not claimed again. If they were the obstacle, every later test would fall back too.
 		t, _ = s.subject.ScriptTest(original, seed)
@@ -126,7 +127,7 @@ var nonIdempotentWorkloads = []string{"list-append", "counter"}
 
 // drawWorkload gives some plans a workload that reveals a write which is applied twice. The other plans keep their
 // workload, and may get deletes and large values.
-func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntries bool, random *rand.Rand) {
+func (s *Source) drawWorkload(plan *plans.Plan, rule rules.Rule, hasLargeEntries bool, random *rand.Rand) {
 	revealing := lists.Filter(s.subject.System.Workloads, func(name string) bool {
 		return slices.Contains(nonIdempotentWorkloads, name)
 	})
@@ -147,12 +148,12 @@ func (s *Source) drawWorkload(plan *harness.Plan, rule rules.Rule, hasLargeEntri
 
 // varyRegisters enables deletes if the system has them, and large values if hasLargeValues is true. It keeps the values
 // that the user has set.
-func (s *Source) varyRegisters(plan *harness.Plan, hasLargeValues bool) {
+func (s *Source) varyRegisters(plan *plans.Plan, hasLargeValues bool) {
 	if !s.subject.Set[plankey.Deletes] {
 		plan.Deletes = s.subject.System.Deletes
 	}
 	if hasLargeValues && !s.subject.Set[plankey.ValueSize] {
-		plan.ValueSize = harness.Bytes(min(s.subject.System.MaxValueSize, largeValueSize))
+		plan.ValueSize = rundir.Bytes(min(s.subject.System.MaxValueSize, largeValueSize))
 	}
 }
 

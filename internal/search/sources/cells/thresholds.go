@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -39,7 +39,7 @@ var (
 )
 
 // varyThresholds draws the settings of snapshots for the test of a cell.
-func (s *Source) varyThresholds(plan *harness.Plan, rule rules.Rule, random *rand.Rand) {
+func (s *Source) varyThresholds(plan *plans.Plan, rule rules.Rule, random *rand.Rand) {
 	for _, setting := range s.subject.System.Settings {
 		if values := thresholdsFor(rule, setting); len(values) > 0 {
 			isOwn := func(entry string) bool { return strings.HasPrefix(entry, setting.Name+"=") }

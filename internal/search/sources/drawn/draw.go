@@ -6,9 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -91,8 +92,8 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 // drawForPosition draws the kind of test that is due: a basic test, a basic test with several groups, a test with a
 // preload, or else an ordinary one.
 func (s *Source) drawForPosition(
-	seed uint64, system explore.System, preload harness.Bytes, overhead time.Duration,
-) (harness.Plan, schedule.Schedule) {
+	seed uint64, system explore.System, preload rundir.Bytes, overhead time.Duration,
+) (plans.Plan, schedule.Schedule) {
 	shortest, longest := s.lengthBounds(overhead)
 	basicLength := min(max(basicElections*system.ElectionOf(seed), shortest), longest)
 	mayChooseGroups := system.MaxGroups > 1 && !s.subject.Set[plankey.RaftGroups]
@@ -113,7 +114,7 @@ func (s *Source) drawForPosition(
 // more with a length that is. The second time limit is drawn around that length, so it may still miss the bounds.
 func (s *Source) drawNearBounds(
 	seed uint64, system explore.System, shortest, longest time.Duration,
-) (harness.Plan, schedule.Schedule) {
+) (plans.Plan, schedule.Schedule) {
 	plan, faults := s.drawPlan(seed, system)
 	if shortest <= plan.TimeLimit && plan.TimeLimit <= longest {
 		return plan, faults
@@ -125,7 +126,7 @@ func (s *Source) drawNearBounds(
 
 // limitCheckTimeout keeps the check of one history from taking the rest of the budget, or from exceeding it by much. It
 // keeps a timeout that the user has set.
-func (s *Source) limitCheckTimeout(plan *harness.Plan) {
+func (s *Source) limitCheckTimeout(plan *plans.Plan) {
 	if s.subject.Set[plankey.CheckTimeout] {
 		return
 	}
@@ -209,20 +210,20 @@ func withMoreWatches(workloads []string) []string {
 }
 
 // drawOnly draws a test that has a single kind of fault.
-func (s *Source) drawOnly(fault string, seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+func (s *Source) drawOnly(fault string, seed uint64, system explore.System) (plans.Plan, schedule.Schedule) {
 	plan := s.subject.Plan
 	plan.Nemesis = []string{fault}
-	return plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis))
+	return s.subject.Draw(plan, seed, system, s.subject.Set.With(plankey.Nemesis))
 }
 
 // drawPlan draws the plan and the faults of an ordinary test. At the positions that are reserved for orderly stops or
 // for power failures, the test has no other fault.
-func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, schedule.Schedule) {
+func (s *Source) drawPlan(seed uint64, system explore.System) (plans.Plan, schedule.Schedule) {
 	if s.hasOnlyStops() {
 		return s.drawOnly(orderlyStop, seed, system)
 	}
 	if !s.hasOnlyPowerFailures() {
-		return s.subject.Plan.Draw(seed, system, s.subject.Set)
+		return s.subject.Draw(s.subject.Plan, seed, system, s.subject.Set)
 	}
 	plan, faults := s.drawOnly(powerFailure, seed, system)
 	// Some files are written only at the first start of a node. Only its first power failure can show that such a file
@@ -238,7 +239,7 @@ func (s *Source) drawPlan(seed uint64, system explore.System) (harness.Plan, sch
 
 // basicWithGroups is like [subject.Subject.Basic], but has several Raft groups that often take snapshots. The scripts
 // have one group, so without this test a short search would seldom see the groups share their files and connections.
-func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration) (harness.Plan, schedule.Schedule) {
+func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration) (plans.Plan, schedule.Schedule) {
 	groups := min(s.subject.System.MaxGroups, fewGroups)
 	plan, faults := s.subject.Basic(seed, min(rate*float64(groups), s.subject.System.Throughput), length)
 	plan.Groups = groups
@@ -249,7 +250,7 @@ func (s *Source) basicWithGroups(seed uint64, rate float64, length time.Duration
 
 // lowerSnapshotSettings replaces the values that were drawn for the settings of a plan with those that make snapshots
 // frequent.
-func (s *Source) lowerSnapshotSettings(plan *harness.Plan) {
+func (s *Source) lowerSnapshotSettings(plan *plans.Plan) {
 	for _, setting := range s.subject.System.Settings {
 		if setting.Low != "" {
 			replaceValue(plan.Settings, setting.Name, setting.Low)
@@ -305,7 +306,7 @@ func randomRulesAt(turn uint64) []rules.Rule {
 
 // scaleLimits adapts the limits of a test in real time to the time of an election with its settings, because the longer
 // a stuck cluster is given, the likelier a chance election repairs it. It keeps a limit that the user has set.
-func (s *Source) scaleLimits(plan *harness.Plan, seed uint64) {
+func (s *Source) scaleLimits(plan *plans.Plan, seed uint64) {
 	if !s.subject.Timing.WallClock {
 		return
 	}

@@ -44,13 +44,13 @@ func (s *Source) Next() (*trial.Test, error) {
 	var err error
 	for range maxRejected {
 		next := s.drawSeed(s.subject.NextSeed(), s.progress.MeanOverhead())
-		err = next.Options().Validate(next.Plan)
+		err = s.subject.Runner.Validate(next)
 		if err == nil {
 			next.HasDrawnValues = true
 			return &next, nil
 		}
 		// If the number of nodes alone is invalid, no test will have it, which the user should learn.
-		if s.subject.WithNodes(next.Plan.Nodes).Validate() != nil {
+		if s.subject.ValidateSize(next.Plan.Nodes) != nil {
 			s.progress.LeaveOut(trial.ClustersOf(next.Plan.Nodes) + ", which the description of the system does not allow")
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -28,8 +29,8 @@ func (noProgress) MeanOverhead() time.Duration { return 0 }
 func (noProgress) LeaveOut(string)             {}
 
 // newSource returns the source of a calibrated search with an hour of budget, which has drawn no test yet.
-func newSource(plan harness.Plan, isDurable bool) *Source {
-	return New(subjecttest.Calibrated(plan, isDurable), noProgress{})
+func newSource(plan plans.Plan, isDurable bool) *Source {
+	return New(subjecttest.Calibrated(harness.Runner{}, plan, isDurable), noProgress{})
 }
 
 func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
@@ -46,7 +47,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		change func(*Source)
-		want   harness.Bytes
+		want   rundir.Bytes
 	}{
 		"long":           {change: func(*Source) {}, want: maxFirstPreload},
 		"short":          {change: func(s *Source) { s.subject.Budget = 2 * time.Minute }, want: 0},
@@ -60,7 +61,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true /* isDurable */)
+			s := newSource(plans.Default(), true /* isDurable */)
 			// With entries of this size, the first preload reaches its upper bound.
 			s.subject.System.PreloadEntrySize = 32 << 10
 			s.subject.DrawnTests = preloadAt - 1
@@ -77,7 +78,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 }
 
 func TestASearchDrawsEachDeclaredSizeAndNoOther(t *testing.T) {
-	s := newSource(harness.DefaultPlan(), true /* isDurable */)
+	s := newSource(plans.Default(), true /* isDurable */)
 	s.subject.System.Sizes = []int{1, 4, 9}
 	seen := make(map[int]bool)
 	// With the fixed seed of the search, two cycles are enough for each size to occur.
@@ -134,21 +135,21 @@ func checkFaults(t *testing.T, s *Source, wanted, unwanted []string) {
 
 func TestASystemWithDataIsKilled(t *testing.T) {
 	testenv.Slow(t)
-	s := newSource(harness.DefaultPlan(), true /* isDurable */)
+	s := newSource(plans.Default(), true /* isDurable */)
 	checkFaults(t, s, []string{"kill", "power-failure"}, []string{"upgrade"})
 }
 
 func TestASystemWithoutDataIsNotKilled(t *testing.T) {
 	testenv.Slow(t)
 	mayEndProcess := slices.Concat(schedule.FaultsIn("kill"), schedule.FaultsIn("disk"), []string{"memory"})
-	checkFaults(t, newSource(harness.DefaultPlan(), false /* isDurable */), []string{"partition"}, mayEndProcess)
+	checkFaults(t, newSource(plans.Default(), false /* isDurable */), []string{"partition"}, mayEndProcess)
 }
 
 func TestASwarmDoesNotKillASystemWithoutData(t *testing.T) {
 	testenv.Slow(t)
-	for name, entries := range map[string][]string{"default": harness.DefaultPlan().Nemesis, "all": {"all"}} {
+	for name, entries := range map[string][]string{"default": plans.Default().Nemesis, "all": {"all"}} {
 		t.Run(name, func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			plan.Swarm = true
 			plan.Nemesis = entries
 			s := newSource(plan, false /* isDurable */)
@@ -161,7 +162,7 @@ func TestASystemWithoutDataIsKilledOnlyIfTheUserNamesTheFault(t *testing.T) {
 	testenv.Slow(t)
 	for entry, want := range map[string]bool{"kill": true, "all": false} {
 		t.Run(entry, func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			plan.Nemesis = []string{entry}
 			if got := drawnFaults(t, newSource(plan, false /* isDurable */))["kill"]; got != want {
 				t.Errorf("--nemesis %s has kills: %t, want %t", entry, got, want)
@@ -171,7 +172,7 @@ func TestASystemWithoutDataIsKilledOnlyIfTheUserNamesTheFault(t *testing.T) {
 }
 
 func TestTheFirstTestIsTheBasicOne(t *testing.T) {
-	s := newSource(harness.DefaultPlan(), true /* isDurable */)
+	s := newSource(plans.Default(), true /* isDurable */)
 	first, err := s.Next()
 	if err != nil {
 		t.Fatal(err)
@@ -179,7 +180,7 @@ func TestTheFirstTestIsTheBasicOne(t *testing.T) {
 	if len(first.Faults.Steps) != 0 {
 		t.Errorf("the steps are %+v, want none", first.Faults.Steps)
 	}
-	if got, want := first.Plan.Nemesis, harness.DefaultPlan().Nemesis; !slices.Equal(got, want) {
+	if got, want := first.Plan.Nemesis, plans.Default().Nemesis; !slices.Equal(got, want) {
 		t.Errorf("the faults are %q, want %q", got, want)
 	}
 	if got, want := first.Plan.NemesisInterval, 3*s.subject.System.Election; got != want {
@@ -191,7 +192,7 @@ func TestTheFirstTestIsTheBasicOne(t *testing.T) {
 }
 
 func TestTheFirstTestHasTheFaultsThatTheUserHasChosen(t *testing.T) {
-	plan := harness.DefaultPlan()
+	plan := plans.Default()
 	plan.Nemesis = []string{"clock"}
 	first, err := newSource(plan, true /* isDurable */).Next()
 	if err != nil {
@@ -205,7 +206,7 @@ func TestTheFirstTestHasTheFaultsThatTheUserHasChosen(t *testing.T) {
 func TestTheThirdTestInRealTimeHasOnlyOrderlyStopsIfTheSystemKeepsItsData(t *testing.T) {
 	for _, isDurable := range []bool{true, false} {
 		t.Run(fmt.Sprintf("isDurable=%v", isDurable), func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), isDurable)
+			s := newSource(plans.Default(), isDurable)
 			s.subject.DrawnTests = groupsAt - 1
 			third, err := s.Next()
 			if err != nil {
@@ -234,7 +235,7 @@ func TestTheSecondTestInVirtualTimeHasOnlyPowerFailures(t *testing.T) {
 		"real time":           {cluster: "local", hasDiskFaults: true, want: false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true /* isDurable */)
+			s := newSource(plans.Default(), true /* isDurable */)
 			s.subject.Timing = subject.TimingOf(c.cluster)
 			s.subject.System.Works = func(fault schedule.Fault, _ schedule.Params) bool {
 				return c.hasDiskFaults || fault.About().Group != "disk"
@@ -268,7 +269,7 @@ func isPowerFailureTest(steps []schedule.Step) bool {
 func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 	testenv.Slow(t)
 	mostGroups := func(took time.Duration) (most int) {
-		s := newSource(harness.DefaultPlan(), true /* isDurable */)
+		s := newSource(plans.Default(), true /* isDurable */)
 		s.subject.Timing = subject.TimingOf("virtual")
 		s.subject.Started = time.Now().Add(-10 * time.Minute)
 		s.subject.System.MaxGroups = 64
@@ -291,7 +292,7 @@ func TestTestsWithManyGroupsGetOnlyAPartOfASearchInVirtualTime(t *testing.T) {
 }
 
 func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
-	third := func(plan harness.Plan, maxGroups int) harness.Plan {
+	third := func(plan plans.Plan, maxGroups int) plans.Plan {
 		s := newSource(plan, true /* isDurable */)
 		s.subject.System.MaxGroups = maxGroups
 		s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"1000", "200", "8", "1"}}}
@@ -299,7 +300,7 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 		s.subject.DrawnTests = groupsAt - 1
 		return s.drawSeed(s.subject.NextSeed(), 0 /* overhead */).Plan
 	}
-	plan := third(harness.DefaultPlan(), 6)
+	plan := third(plans.Default(), 6)
 	if plan.Groups != 6 {
 		t.Errorf("the test has %d groups, want 6", plan.Groups)
 	}
@@ -310,10 +311,10 @@ func TestTheThirdTestHasSeveralGroupsWithFrequentSnapshots(t *testing.T) {
 	if want := []string{"snapshot-entries=8"}; !slices.Equal(plan.Settings, want) {
 		t.Errorf("the settings are %q, want %q", plan.Settings, want)
 	}
-	if groups := third(harness.DefaultPlan(), 0).Groups; groups != 0 {
+	if groups := third(plans.Default(), 0).Groups; groups != 0 {
 		t.Errorf("a system with a fixed number of groups gets %d, want 0", groups)
 	}
-	chosen := harness.DefaultPlan()
+	chosen := plans.Default()
 	chosen.Groups = 2
 	if groups := third(chosen, 6).Groups; groups != 2 {
 		t.Errorf("got %d groups, want the 2 that the user has chosen", groups)
@@ -334,7 +335,7 @@ func TestAQuarterOfTheTestsHasAbsencesIfANodeCanMissASnapshotOrAChangeOfTheMembe
 		{members: true, want: 2},
 	} {
 		t.Run(fmt.Sprintf("low=%v,members=%v", c.low, c.members), func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true /* isDurable */)
+			s := newSource(plans.Default(), true /* isDurable */)
 			s.subject.System.Settings = []explore.Setting{{Name: "snapshot-entries", Values: []string{"5"}, Low: c.low}}
 			s.subject.System.Works = func(f schedule.Fault, _ schedule.Params) bool {
 				return c.members || !f.About().ChangesMembers()
@@ -357,7 +358,7 @@ func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 	// The limit of a minute is multiplied by the pace, but by no less than minLimitFactor, which leaves 24s.
 	for pace, want := range map[float64]time.Duration{0.1: 24 * time.Second, 1: time.Minute, 2: 2 * time.Minute} {
 		t.Run(fmt.Sprintf("pace=%v", pace), func(t *testing.T) {
-			plan := harness.DefaultPlan()
+			plan := plans.Default()
 			// A limit that the user has set must stay.
 			plan.ReadyLimit = time.Second
 			s := newSource(plan, true /* isDurable */)
@@ -377,7 +378,7 @@ func TestTheLimitsFollowTheElectionTimeout(t *testing.T) {
 func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemSupportsThem(t *testing.T) {
 	for _, workloads := range [][]string{{"watch", "register", "set"}, {"register"}} {
 		t.Run(workloads[0], func(t *testing.T) {
-			s := newSource(harness.DefaultPlan(), true /* isDurable */)
+			s := newSource(plans.Default(), true /* isDurable */)
 			s.subject.System.Workloads = workloads
 			s.subject.System.Works = s.subject.Described.Works
 			s.subject.DrawnTests = s.subject.Timing.AbsencesAt[0]

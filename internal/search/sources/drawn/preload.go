@@ -5,9 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -21,7 +22,7 @@ type preloadState struct {
 	// drawn counts these tests.
 	drawn int
 	// amount is the preload of the next test. It is 0 before the first one.
-	amount harness.Bytes
+	amount rundir.Bytes
 	// wasRefused is true once the system has failed to accept an amount.
 	wasRefused bool
 	// took is the total duration of these tests.
@@ -56,7 +57,7 @@ const (
 // nextPreload returns the amount with which the next test begins, which is 0 for most tests. Before the first test with
 // a preload, it also sets s.preloads.amount. Tests in virtual time get none, because there a large state takes no
 // longer to recover than a small one.
-func (s *Source) nextPreload() harness.Bytes {
+func (s *Source) nextPreload() rundir.Bytes {
 	p := &s.preloads
 	isPossible := s.subject.Timing.WallClock && !s.subject.Set[plankey.Preload] && s.subject.System.PreloadEntrySize > 0
 	hasTime := s.subject.Budget >= subject.MinBudgetForProbes && s.subject.Left() > minLeftForPreload
@@ -72,28 +73,28 @@ func (s *Source) nextPreload() harness.Bytes {
 
 // firstPreloadAmount returns the size of the first preload. It takes the largest of the numbers of keys that the first
 // preload aims at, and limits their size to maxFirstPreload.
-func (s *Source) firstPreloadAmount() harness.Bytes {
+func (s *Source) firstPreloadAmount() rundir.Bytes {
 	rate := int64(cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput))
 	keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
 	if measured := s.subject.Calibration; measured != nil {
 		keysForCompaction := min(int64(compactionSeconds*measured.Throughput), compactionKeys)
 		keys = max(keys, keysForCompaction)
 	}
-	return harness.Bytes(min(keys*s.subject.System.PreloadEntrySize, maxFirstPreload))
+	return rundir.Bytes(min(keys*s.subject.System.PreloadEntrySize, maxFirstPreload))
 }
 
 // drawWithPreload draws a test with a preload, and counts it in s.preloads. Such a test takes too long to leave its
 // faults to chance, so they always make nodes recover their state, and its probes restart all nodes. Every second one,
 // beginning with the first, has frequent snapshots instead of a long log.
 func (s *Source) drawWithPreload(
-	seed uint64, system explore.System, amount harness.Bytes,
-) (harness.Plan, schedule.Schedule) {
+	seed uint64, system explore.System, amount rundir.Bytes,
+) (plans.Plan, schedule.Schedule) {
 	plan := s.subject.Plan
 	plan.Preload = amount
 	plan.Nemesis = s.subject.Survivable([]string{"kill", "partition", powerFailure, "remove"})
 	// With several groups, each would get only a part of the amount.
 	system.MaxGroups = 0
-	plan, faults := plan.Draw(seed, system, s.subject.Set.With(plankey.Nemesis))
+	plan, faults := s.subject.Draw(plan, seed, system, s.subject.Set.With(plankey.Nemesis))
 	if slices.Contains(plan.Nemesis, "kill") && !s.subject.Set[plankey.ProbeFaults] {
 		plan.ProbeFaults = []string{faultspec.ProbeKill}
 	}
@@ -105,8 +106,8 @@ func (s *Source) drawWithPreload(
 }
 
 // allowForPreload gives the nodes of a test the time to recover its preload.
-func (s *Source) allowForPreload(plan *harness.Plan) {
-	allowance := plan.PreloadAllowance()
+func (s *Source) allowForPreload(plan *plans.Plan) {
+	allowance := plan.PreloadAllowance(s.subject.System.PreloadEntrySize)
 	if !s.subject.Set[plankey.ReadyLimit] {
 		plan.ReadyLimit += allowance
 	}
@@ -128,7 +129,7 @@ func (s *Source) measurePreload(o *trial.Outcome) {
 	isQuick := o.Took < s.subject.Budget/(2*preloadShare)
 	switch {
 	case o.Decided() && isQuick && !p.wasRefused:
-		p.amount = min(2*amount, largestPreload, harness.Bytes(mostPreloadKeys*s.subject.System.PreloadEntrySize))
+		p.amount = min(2*amount, largestPreload, rundir.Bytes(mostPreloadKeys*s.subject.System.PreloadEntrySize))
 	case o.LacksPreload() && !o.Decided() && o.CountedViolation() == nil:
 		p.wasRefused = true
 		p.amount = amount / refusalDivisor

@@ -81,5 +81,5 @@ func (s *Source) lifecycleTest(turn int) (t trial.Test, fits bool) {
 	t = trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn}
 	// The budget is in real time, so it cannot be compared with the length of a test in virtual time.
 	hasTime := !s.subject.Timing.WallClock || s.subject.Left() > timeNeeded
-	return t, hasTime && t.Options().Validate(plan) == nil
+	return t, hasTime && s.subject.Runner.Validate(t) == nil
 }

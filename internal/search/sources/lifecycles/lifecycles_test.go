@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 )
 
@@ -22,7 +23,7 @@ func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 		traits.EmptyNode:      "amnesia partition",
 	} {
 		t.Run(fmt.Sprintf("promise=%v", promise), func(t *testing.T) {
-			of := subjecttest.Calibrated(harness.DefaultPlan(), true)
+			of := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true)
 			of.System.Survives = strings.Fields(promise)
 			s := New(of)
 			var faults []string
@@ -44,12 +45,12 @@ func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 }
 
 func TestAStalledDiskOutlastsTheTimeInWhichAQuorumMustServe(t *testing.T) {
-	plan := harness.DefaultPlan()
-	space, err := plan.Space()
+	plan := plans.Default()
+	space, err := harness.Space(&plan)
 	if err != nil {
 		t.Fatal(err)
 	}
-	of := subjecttest.Calibrated(plan, true)
+	of := subjecttest.Calibrated(harness.Runner{}, plan, true)
 	of.System.Survives = []string{traits.StalledDisk}
 	of.System.ServeWithin = space.ServeWithin
 	next, err := New(of).Next()

@@ -1,7 +1,7 @@
 package repetitions
 
 import (
-	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -19,7 +19,7 @@ func (n named) Next() (*trial.Test, error) {
 	seed := n.subject.NextScriptSeed()
 	plain, support := n.subject.ScriptTest(rule, seed)
 	if !support.Works {
-		return nil, &harness.UsageError{Reason: "the script " + rule.Name + " cannot run: " + support.Why}
+		return nil, &plans.UsageError{Reason: "the script " + rule.Name + " cannot run: " + support.Why}
 	}
 	if varied := n.testOf(rule, seed); varied != nil {
 		return varied, nil

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -13,7 +14,7 @@ import (
 )
 
 func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
-	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 	// The first value of a habit is its default, which the settings of a test omit.
 	subj.System.Habits = []explore.Setting{{Name: "reads", Values: []string{"log", "barrier"}}}
 	s := New(subj)
@@ -47,7 +48,7 @@ func TestTheRulesThatHeldAreRepeatedInTurnWithDrawnHabits(t *testing.T) {
 }
 
 func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
+	s := New(subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */))
 	s.AddIfHeld(rules.All[0], results.RuleNotApplicable)
 	s.AddIfHeld(rules.All[1], results.RuleNotReached)
 	if next, err := s.Next(); next != nil || err != nil {
@@ -56,7 +57,7 @@ func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
 }
 
 func TestOnlyTheRulesThatHeldAreVariedAndUnderOtherNames(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
+	s := New(subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */))
 	varied := s.Varied()
 	s.AddIfHeld(rules.All[1], results.RuleNotReached)
 	if next, err := varied.Next(); next != nil || err != nil {

@@ -8,9 +8,11 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
@@ -23,7 +25,7 @@ func newSource(subj *subject.Subject) *Source {
 }
 
 func TestTheShardsDivideTheRules(t *testing.T) {
-	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 	subj.Shards = 3
 	total := 0
 	for shard := 1; shard <= subj.Shards; shard++ {
@@ -38,7 +40,7 @@ func TestTheShardsDivideTheRules(t *testing.T) {
 func TestASearchHasNoRulesIfTheUserHasChosenItsTests(t *testing.T) {
 	for _, set := range []string{"workload", "nemesis", "schedule"} {
 		t.Run(set, func(t *testing.T) {
-			subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+			subj := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 			subj.Set = plankey.SetOf(func(key string) bool { return key == set })
 			if got := len(newSource(subj).waiting); got > 0 {
 				t.Errorf("a search with --%s has %d rules, want none", set, got)
@@ -48,7 +50,7 @@ func TestASearchHasNoRulesIfTheUserHasChosenItsTests(t *testing.T) {
 }
 
 func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
-	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), false /* isDurable */))
+	s := newSource(subjecttest.Calibrated(harness.Runner{}, plans.Default(), false /* isDurable */))
 	s.EndCalibration(true /* isListed */, true /* hasServed */)
 	var result results.Exploration
 	s.Report(&result)
@@ -113,7 +115,7 @@ func TestASearchThatHasTimeForHalfOfTheRulesHasAtLeastTwoOfEachTopic(t *testing.
 }
 
 func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) {
-	s := newSource(subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */))
+	s := newSource(subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */))
 	for _, c := range []struct {
 		name    string
 		verdict checkers.Verdict
@@ -138,14 +140,14 @@ func TestARuleHoldsOnlyIfItsRunIsValidAndHasNotMissedItsSituation(t *testing.T) 
 
 func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 	// Only a user with a system file gets advice about it.
-	s := newSource(&subject.Subject{Plan: harness.Plan{SystemFile: "mine.yaml"}, Shard: 1, Shards: 1})
+	s := newSource(&subject.Subject{Plan: plans.Plan{SystemFile: "mine.yaml"}, Shard: 1, Shards: 1})
 	// The name compact-after matches trial.SnapshotSetting, so it counts as a threshold for snapshots. tick does not.
 	for setting, want := range map[string]string{
 		"compact-after=8": "although the test had compact-after=8; log a line",
 		"tick=1ms":        "`vary` has no threshold",
 	} {
 		t.Run(setting, func(t *testing.T) {
-			o := &trial.Outcome{Judgement: new(harness.Judgement), Run: new(reports.Run)}
+			o := &trial.Outcome{Judgement: new(rundir.Judgement), Run: new(reports.Run)}
 			o.Plan.Settings = []string{setting}
 			if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
 				t.Errorf("with %s the reason is %q, want it to contain %q", setting, why, want)
@@ -155,7 +157,7 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 }
 
 func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
-	subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+	subj := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 	subj.Rotation = new(results.Rotation)
 	var tried []string
 	for range 4 {
@@ -177,7 +179,7 @@ func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
 
 func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
 	for undecided, wantRuns := range map[int]int{0: 1, 1: 2, MaxAttempts: MaxAttempts} {
-		subj := subjecttest.Calibrated(harness.DefaultPlan(), true /* isDurable */)
+		subj := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
 		rule, _ := rules.Named("log-is-repaired")
 		subj.OnlyRules = []rules.Rule{rule}
 		s := newSource(subj)

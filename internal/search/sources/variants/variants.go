@@ -84,7 +84,7 @@ func Of(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Test {
 	}
 	variant.Faults = newTimes.Faults
 	variant.Plan.TimeLimit = newTimes.TimeLimit
-	if variant.Options().Validate(variant.Plan) != nil {
+	if s.Runner.Validate(variant) != nil {
 		return fallback
 	}
 	return variant

@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -20,7 +21,7 @@ import (
 // Calibrated returns a system with an hour of budget, on a cluster that has every fault. The values of plan that differ
 // from the defaults count as set by the user. The system elects a leader in 300ms, answers in 1ms, and serves 1000
 // operations per second. isDurable says whether it claims to keep its data across a restart.
-func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
+func Calibrated(runner trial.Runner, plan plans.Plan, isDurable bool) *subject.Subject {
 	var abilities []faultspec.Ability
 	for _, fault := range schedule.Faults() {
 		for _, name := range fault.About().Abilities() {
@@ -32,14 +33,17 @@ func Calibrated(plan harness.Plan, isDurable bool) *subject.Subject {
 	// This follows the call of Given, so that the seed does not count as set by the user.
 	plan.Seed = cmp.Or(plan.Seed, 1)
 	s := &subject.Subject{
-		Plan:      plan,
-		Set:       set,
-		Timing:    subject.TimingOf(plan.Cluster),
-		Described: harness.Description{Survey: schedule.Survey{"n1": abilities}, Durable: isDurable},
-		Budget:    time.Hour,
-		Started:   time.Now(),
-		Shard:     1,
-		Shards:    1,
+		Runner: runner,
+		Plan:   plan,
+		Set:    set,
+		Timing: subject.TimingOf(plan.Cluster),
+		Described: trial.Description{
+			Survey: schedule.Survey{"n1": abilities}, Durable: isDurable, Registers: []string{"register"},
+		},
+		Budget:  time.Hour,
+		Started: time.Now(),
+		Shard:   1,
+		Shards:  1,
 	}
 	s.System.Works = s.Works
 	measured := results.Calibration{Election: 300 * time.Millisecond, Latency: time.Millisecond, Throughput: 1000}
@@ -64,8 +68,8 @@ func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome 
 	}
 	results := slices.Concat(findings, []checkers.Result{faults, statistics})
 	return &trial.Outcome{
-		Plan:      harness.DefaultPlan(),
+		Plan:      plans.Default(),
 		Run:       &reports.Run{Dir: t.TempDir()},
-		Judgement: &harness.Judgement{Kind: kind, Title: kind, Results: results},
+		Judgement: &rundir.Judgement{Kind: kind, Title: kind, Results: results},
 	}
 }

@@ -1,4 +1,4 @@
-package harness
+package plans
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ func (p Plan) Given() plankey.Set {
 		return p.given.With()
 	}
 	changed := make(plankey.Set)
-	usual := maps.Collect(plankey.Values(new(DefaultPlan())))
+	usual := maps.Collect(plankey.Values(new(Default())))
 	for key, value := range plankey.Values(&p) {
 		// The values are compared as text, so that a nil list equals an empty one.
 		changed[key] = fmt.Sprint(value) != fmt.Sprint(usual[key])

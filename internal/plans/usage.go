@@ -1,9 +1,9 @@
-package harness
+package plans
 
 import "fmt"
 
 // UsageError reports invalid input: a command line, a flag, a configuration key or a file that no run
-// can use. The command line exits with [StatusUsage].
+// can use. The command line exits with the status 64.
 type UsageError struct {
 	Key    string // flag, argument or configuration key; empty: Reason is the whole message
 	Value  string // as given; empty: it is missing

@@ -1,0 +1,78 @@
+package harness
+
+import (
+	"context"
+	"io"
+
+	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// Runner runs the tests of a search, as real processes or in virtual time. It implements [trial.Runner].
+type Runner struct {
+	// IsStandalone makes each run build the system and write its reports, as checker run does. A search needs neither,
+	// because it has built the system when it described it, and writes reports only for the runs that it keeps.
+	IsStandalone bool
+}
+
+// Begin lets the tests share one agent and the files of their programs, unless ctx is of tests that already do.
+func (r Runner) Begin(ctx context.Context, plan *Plan) (shared context.Context, end func()) {
+	KeepSystemFile(plan)
+	if r.IsStandalone || sharedagent.From(ctx) != nil {
+		return ctx, func() {}
+	}
+	ctx, stopAgent := sharedagent.With(ctx)
+	ctx, releaseFiles := build.PinFiles(ctx)
+	return ctx, func() {
+		releaseFiles()
+		stopAgent()
+	}
+}
+
+// Describe is like the function [Describe], and adds what only a search needs.
+func (Runner) Describe(ctx context.Context, plan Plan, out io.Writer) (Description, error) {
+	described, err := RunOptions{Out: out}.Describe(ctx, plan)
+	if err != nil {
+		return described, err
+	}
+	p, err := resolve(plan)
+	if err != nil {
+		return described, err
+	}
+	return described, p.describeSpace(&described)
+}
+
+// Validate is like the function [Validate], with the faults of the test.
+func (r Runner) Validate(t trial.Test) error { return r.options(t).Validate(t.Plan) }
+
+// Run is like the function [Run].
+func (r Runner) Run(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
+	if t.NeedsNewProcess {
+		virtual.EndSimulators()
+	}
+	result, err := r.options(t).Run(ctx, t.Plan)
+	if result.Judgement == nil {
+		return nil, err
+	}
+	return &trial.Outcome{
+		Test: t, Judgement: result.Judgement, Run: result.Report, Facts: result.Facts, Code: result.Code,
+		HasNewLimits: result.HasNewLimits,
+	}, err
+}
+
+// Redraw is the function [Redraw].
+func (Runner) Redraw(dir Directory) (*Judgement, *reports.Run, error) { return Redraw(dir) }
+
+func (r Runner) options(t trial.Test) RunOptions {
+	options := RunOptions{
+		Installed: !r.IsStandalone, OmitReports: !r.IsStandalone,
+		OmitFailovers: t.Role == trial.Calibration && !t.HasFailovers,
+	}
+	if t.Faults.HasFaults() {
+		options.Faults = &t.Faults
+	}
+	return options
+}

@@ -1,0 +1,79 @@
+package trial
+
+import (
+	"context"
+	"io"
+
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
+)
+
+// A Runner is a way to run tests, and all that a search knows about systems and clusters. Package harness has the one
+// for programs, and package simulation the one for a Go test. It must be safe for concurrent use.
+type Runner interface {
+	// Begin prepares what the tests of one search share, and lets the plan keep its system file. The tests run with the
+	// returned context, and end is called after the last one.
+	Begin(ctx context.Context, plan *plans.Plan) (shared context.Context, end func())
+	// Describe builds the system of a plan, and reports the progress of that to out, which may be nil.
+	Describe(ctx context.Context, plan plans.Plan, out io.Writer) (Description, error)
+	// Validate returns a [plans.UsageError] if a test cannot run.
+	Validate(Test) error
+	// Run runs a test in a new run directory, and judges it. If ctx ends, it judges what has been recorded. It returns an
+	// outcome together with an error if the verdict could not be saved.
+	Run(context.Context, Test) (*Outcome, error)
+	// Redraw writes the reports of a run, which Run may omit.
+	Redraw(rundir.Directory) (*rundir.Judgement, *reports.Run, error)
+}
+
+// Description is what is known of a system on its cluster before any test.
+type Description struct {
+	Traits
+	// Name is the name of the system, with its release if the plan has one.
+	Name string
+	// Survey has the faults that the cluster and the system support.
+	Survey schedule.Survey
+	// Durable is true if the system claims that a node keeps its data when its process ends.
+	Durable bool
+	// Checksums is true if the system promises to detect changed bits.
+	Checksums bool
+	// LatestReads is true if the system promises that every read shows all earlier writes.
+	LatestReads bool
+	// StrictNames is true if the system syncs the directories of its files, so that tests may demand it.
+	StrictNames bool
+	// LeftOut names the faults with which the nodes do not start, each with the reason.
+	LeftOut []string
+	// WorkingCopy is set if the system was built from a directory.
+	WorkingCopy *workcopy.State
+	// Sources has the files that the user can edit, if the system is a Go program in virtual time.
+	Sources []statements.Source
+	// Judges reports whether a check whose hook is lost would have looked for violations. It is set with WorkingCopy.
+	Judges func(check string) bool
+
+	// Space is what a search can vary.
+	Space explore.System
+	// Registers names the register workloads, which alone can have deletes and extra clients.
+	Registers []string
+	// Faults has the faults that the plan itself asks for.
+	Faults schedule.Schedule
+	// Calibration is nil unless the user has stated the times of the system, which a search then does not measure.
+	Calibration *results.Calibration
+}
+
+// Traits are the properties of a system that decide how it can be compared with others.
+type Traits struct {
+	// OneAddress is true if each node needs an address of its own.
+	OneAddress bool
+	// ReportsLeader is true if the nodes have a status.
+	ReportsLeader bool
+}
+
+// Works reports whether the system has a fault with these parameters on its cluster.
+func (d *Description) Works(fault schedule.Fault, params schedule.Params) bool {
+	return d.Survey.Works(fault, params)
+}
