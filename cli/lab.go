@@ -56,10 +56,10 @@ func testLab(cmd *cobra.Command, tree string, flags []string, status *harness.St
 	if err != nil {
 		return err
 	}
-	result, ended, err := prepared.Test(cmd.Context(), flags, cmd.OutOrStdout())
+	searches, ended, err := prepared.Test(cmd.Context(), flags, cmd.OutOrStdout())
 	*status = ended
-	if result == nil {
-		return err
+	for _, search := range searches {
+		err = errors.Join(err, showExploration(cmd, search))
 	}
-	return errors.Join(err, showExploration(cmd, result))
+	return err
 }

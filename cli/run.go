@@ -353,7 +353,8 @@ func compareWithRelease(cmd *cobra.Command, report *reports.Run) {
 	if isQuiet(cmd) {
 		return
 	}
-	if answer := search.OnRelease(cmd.Context(), harness.Runner{}, harness.Directory(report.Dir), cmd.ErrOrStderr()); answer != "" {
+	answer := search.OnRelease(cmd.Context(), harness.Runner{}, harness.Directory(report.Dir), cmd.ErrOrStderr())
+	if answer != "" {
 		_ = printResult(textOutput(cmd), mask.Lines("  release  "+answer)+"\n") // The verdict stands without it.
 	}
 }

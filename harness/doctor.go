@@ -49,8 +49,8 @@ type Fit struct {
 	Refused   []string // faults that the plan names and that cannot happen, with the reasons: a run does not start
 }
 
-// FitOf compares the plan with the survey of its cluster. An error names a step of the schedule that is not supported: a
-// run would not start.
+// FitOf compares the plan with the survey of its cluster. An error names a step of the schedule that is not supported:
+// a run would not start.
 func FitOf(p *Plan, survey schedule.Survey) (Fit, error) {
 	resolved, err := resolve(*p)
 	if err != nil {

@@ -92,6 +92,7 @@ client:
 		if err := os.WriteFile(plan.SystemFile, []byte(withChanges+reads), 0o644); err != nil {
 			t.Fatal(err)
 		}
+		KeepSystemFile(&plan)
 		if err := systemFileOf(&plan).err; err != nil {
 			t.Fatal(err)
 		}

@@ -62,7 +62,8 @@ func (o RunOptions) validateResolved(p *resolvedPlan) error {
 	for _, validate := range []func() error{
 		p.validateName, p.validateSystem, p.validateRunner, p.validateSettings, p.validateKnown,
 		p.validateGroups, p.validateClients,
-		validateFaults, p.validateLimits, func() error { return validateChecks(&p.Plan) }, p.validateLoad, p.validateImage, p.validateSystemFile,
+		validateFaults, p.validateLimits, func() error { return validateChecks(&p.Plan) },
+		p.validateLoad, p.validateImage, p.validateSystemFile,
 		p.validateCopy,
 	} {
 		if err := validate(); err != nil {

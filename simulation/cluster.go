@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -232,7 +231,7 @@ func (c *cluster) forFaults() faults.Cluster {
 			}
 		},
 	}
-	if _, can := c.server(c.names[0]).(Transferer); can {
+	if _, can := c.server(c.names[0]).(Transferer); can && !c.plan.Rules {
 		all.Transfer = func(to string) {
 			name := c.leads()
 			if leader, leads := c.server(name).(Transferer); leads {
@@ -245,48 +244,6 @@ func (c *cluster) forFaults() faults.Cluster {
 
 func (c *cluster) pause(node string)  { c.running(node).pausable().Pause() }
 func (c *cluster) resume(node string) { c.running(node).pausable().Resume() }
-
-// state asks the server of a node for its state.
-func (c *cluster) state(ctx context.Context, _ clusters.Cluster, node string) (histories.State, error) {
-	stater, runs := c.server(node).(Stater)
-	if !runs {
-		return histories.State{}, errors.New("it did not start again")
-	}
-	var state histories.State
-	select {
-	case <-c.running(node).call(func() { state = stater.State() }):
-		return state, nil
-	case <-ctx.Done():
-		return histories.State{}, ctx.Err()
-	}
-}
-
-// pollEvery is how often a node is asked for its status.
-const pollEvery = 10 * time.Millisecond
-
-// observe asks a node for its status until it ends.
-func (c *cluster) observe(n *Node, server Reporter) {
-	wait := func() {
-		defer hooks.Leave().Enter() // the clock of the node can stand still
-		time.Sleep(pollEvery)
-	}
-	for ; n.alive.Err() == nil; wait() {
-		n.Pass()
-		if status, isSteady := statusOf(server); isSteady && n.alive.Err() == nil {
-			c.observer.Report(n.Name, status)
-		}
-	}
-}
-
-// statusOf asks a server twice, because role and term are of the same time only if both answers agree.
-func statusOf(server Reporter) (status histories.Status, isSteady bool) {
-	status, again := server.Status(), server.Status()
-	status.Up, again.Up = true, true
-	var between histories.StatusChanges
-	between.Of(status)
-	_, differs := between.Of(again)
-	return status, !differs
-}
 
 func (c *cluster) leads() string {
 	leader, _ := c.observer.Leader()

@@ -3,7 +3,6 @@ package simulation
 import (
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,13 +26,11 @@ func TestSeedsDrawWhatAnExploringPlanLeavesOpen(t *testing.T) {
 		given  Plan
 		varies bool // the number of nodes
 	}{{Plan{Rate: 7, Explore: true}, true}, {Plan{Rate: 7, Nodes: 4, Explore: true}, false}, {Plan{Rate: 7}, false}} {
-		plan := searched(t, c.given)
 		nodes, clients := make(map[int]bool), make(map[int]bool)
-		for seed := range uint64(20) {
-			drawn := plan.of(seed + 1)
-			nodes[drawn.Nodes], clients[drawn.Concurrency] = true, true
-			if drawn.Rate != 7 || slices.Contains(drawn.Nemesis, "all") != c.given.Explore {
-				t.Errorf("seed %d has the rate %g and the faults %q", seed+1, drawn.Rate, drawn.Nemesis)
+		for _, test := range testsOf(t, runnerOf(t, c.given), 20) {
+			nodes[test.Plan.Nodes], clients[test.Plan.Concurrency] = true, true
+			if test.Plan.Rate != 7 || (len(test.Faults.Random) == 0) != c.given.Explore {
+				t.Errorf("seed %d has the rate %g and the faults %v", test.Plan.Seed, test.Plan.Rate, test.Faults)
 			}
 		}
 		if len(nodes) > 1 != c.varies || len(clients) > 1 != c.given.Explore {
@@ -52,16 +49,22 @@ func TestAPlanThatSaysWhenFaultsHappenCannotExplore(t *testing.T) {
 	}
 }
 
-func TestThePrintedSeedSaysWhetherItsTestWasDrawn(t *testing.T) {
-	plain, exploring := searched(t, Plan{}), searched(t, Plan{Explore: true})
+func TestThePrintedSeedNamesTheSameTest(t *testing.T) {
 	for _, c := range []struct {
-		given, tried *Plan
-		want         string
-	}{{plain, plain, "3"}, {plain, plain.exploring(), "explore:3"}, {exploring, exploring, "3"}} {
-		text := c.tried.textOf(3)
-		plan, seed, err := c.given.at(text)
-		if text != c.want || err != nil || seed != 3 || plan.draws() != c.tried.draws() {
-			t.Errorf("%q, want %q: seed %d, %v", text, c.want, seed, err)
+		explores, draws, isOfSeed bool
+		want                      string
+	}{{false, false, true, "3"}, {false, true, true, "explore:3"}, {true, true, true, "3"}, {true, true, false, "{seed: 3, "}} {
+		r := runnerOf(t, Plan{Explore: c.explores})
+		r.choice.draws = c.draws
+		test := testsOf(t, r, 3)[2]
+		test.IsOfSeed = c.isOfSeed
+		text := r.repetitionOf(test).seed
+		var err error
+		if r.choice, err = r.plan.choiceOf(text); err != nil || !strings.HasPrefix(text, c.want) {
+			t.Fatalf("%q, want %q: %v", text, c.want, err)
+		}
+		if first, again := writtenOf(test, r.usual), writtenOf(testsOf(t, r, 1)[0], r.usual); first.String() != again.String() {
+			t.Errorf("%s names\n%s instead of\n%s", text, again, first)
 		}
 	}
 }
@@ -103,7 +106,7 @@ func TestASearchWithFewDecidedSeedsFails(t *testing.T) {
 		Test(t, Plan{Seeds: 6, TimeLimit: time.Second, Nemesis: []string{"none"}, Workload: workload}, open(""))
 		return
 	}
-	command := exec.Command(os.Args[0], "-test.run="+pattern(t))
+	command := exec.Command(os.Args[0], "-test.run="+pattern(t.Name()))
 	command.Env = append(os.Environ(), inner+"=1")
 	out, err := command.CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "Too few tests were decided: 2 of 6") {

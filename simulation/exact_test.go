@@ -9,24 +9,31 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 func TestASeedGivesTheSameHistoryInNewAndReusedSimulators(t *testing.T) {
 	for _, name := range []string{"locks", "rpc"} {
 		before := os.Args
 		os.Args = []string{before[0], "-behaviour", name} // simulators get the flags of their test
-		s := &searching{t: t, plan: brief(t), program: hookedProgram(t), test: "^TestBehaviour$", call: "TestBehaviour#1"}
-		histories := func(first string, runs int) (all []replay.Record) {
-			seeds := share{Call: s.call, Seed: first, Step: 1, Runs: runs, Each: 1, History: true}
-			last := s.run(t.Context(), seeds, func(m message) { all = append(all, m.History) })
-			if last.Failure != "" || len(all) != runs {
-				t.Fatalf("%s: %d seeds: %s", name, len(all), last.Failure)
+		r := runnerOf(t, *brief(t).given)
+		r.runsHere = false
+		r.simulators = &simulators{t: t, program: hookedProgram(t), test: "TestBehaviour", call: "TestBehaviour#1"}
+		run := func(test trial.Test) replay.Record {
+			o, err := r.Run(t.Context(), test)
+			if err != nil || !o.Decided() {
+				t.Fatalf("%s: seed %d is not decided: %v", name, test.Plan.Seed, err)
 			}
-			return all
+			return replay.RecordOf(o.Run.History)
 		}
-		reused, fresh := histories("1", 3), histories("3", 1)
+		tests := testsOf(t, r, 3)
+		reused := lists.Map(tests, run)
+		tests[2].NeedsNewProcess = true
+		fresh := []replay.Record{run(tests[2])}
+		r.simulators.endIdle()
 		os.Args = before
 		if comparison := replay.Compare(reused[2], fresh[0], true); !comparison.Exact || len(fresh[0]) < 100 {
 			t.Errorf("%s: %d events: %s", name, len(fresh[0]), comparison.Text)
@@ -57,7 +64,7 @@ exec "$HOOKED" "$@"
 
 func TestThePrintedCommandsRepeatAFailureExactly(t *testing.T) {
 	failure := regexp.MustCompile(`(INVALID: linearizability: .*)\n.*\n *repeat: CAPSIZE_SEED='(\{.*})' go test.*\n` +
-		`(?: *output: .*\n)? *debug: (.*)\n *again: a new process gave the same history\n`)
+		`(?: *output: .*\n)? *debug: (.*)\n *again: a new process gave the same history`)
 	test := func() *exec.Cmd { return exec.Command(hookedProgram(t), "-test.run=^TestUnsynced$") }
 	out := failUnsynced(t, test(), shrinkVariable+"=10m") // a slow machine needs more than the default
 	found := failure.FindStringSubmatch(out)
@@ -75,7 +82,7 @@ func TestThePrintedCommandsRepeatAFailureExactly(t *testing.T) {
 		"repeat": failUnsynced(t, test(), seed),
 		"debug":  failUnsynced(t, exec.Command("sh", "-c", debug), path, "HOOKED="+hookedProgram(t)),
 	} {
-		if !strings.Contains(out, "try 1: "+finding) || strings.Contains(out, "history may differ") {
+		if !strings.Contains(out, finding) || strings.Contains(out, "history may differ") {
 			t.Errorf("%s: want %s in\n%s", name, finding, out)
 		}
 	}
@@ -88,5 +95,5 @@ func TestAFailureWhoseHistoryDoesNotRepeatShowsTheFirstDifference(t *testing.T) 
 
 func TestASeedThatPassesIsNotTriedAgainAndAgain(t *testing.T) {
 	testenv.Slow(t)
-	behave(t, hookedProgram(t), "pool", true, "gave the same history twice", seedVariable+"=2", overlayVariable+"=1")
+	behave(t, hookedProgram(t), "pool", true, "no violation in 2 runs of this seed", seedVariable+"=2", overlayVariable+"=1")
 }

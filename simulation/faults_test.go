@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -15,18 +14,16 @@ func TestEveryFaultThatALibraryClaimsTakesEffect(t *testing.T) {
 		if len(fault.About().Cards) == 0 { // a library has none of the faults that are never drawn
 			continue
 		}
-		plan, err := Plan{TimeLimit: 10 * second, Nemesis: []string{name}}.withDefaults()
+		r := runnerOf(t, Plan{TimeLimit: 10 * second, Nemesis: []string{name}})
+		if !hasFaults(r.described) {
+			continue
+		}
+		one, err := r.Run(t.Context(), testsOf(t, r, 1)[0])
 		if err != nil {
 			t.Fatal(err)
 		}
-		one := play(t, &plan, 1, open(""))
-		if len(one.Schedule.Steps) == 0 {
-			continue
-		}
 		claimed = append(claimed, name)
-		if !slices.ContainsFunc(one.History, func(e histories.Event) bool {
-			return e.Fault != nil && e.Fault.Phase == histories.TookEffect
-		}) {
+		if len(one.EffectiveFaults()) == 0 {
 			t.Errorf("%s has not taken effect", name)
 		}
 	}

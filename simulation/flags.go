@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -17,9 +18,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subtests"
 )
 
-// pattern matches the name of the test alone.
-func pattern(t *testing.T) string {
-	return "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+// pattern matches the name of a test alone.
+func pattern(test string) string {
+	return "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 }
 
 // ownArguments returns the arguments of a test without the flags of package testing.
@@ -50,14 +51,22 @@ func buildFlags() (flags []string) {
 	return flags
 }
 
-// repeatLine returns the command that tries a seed of a plan again.
-func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
+// repetition is what the commands that repeat a run must name.
+type repetition struct {
+	// test is the name of the Go test, and seed the value of CAPSIZE_SEED.
+	test, seed string
+	// isDefault is true if the test repeats the run without that variable too.
+	isDefault bool
+}
+
+// command returns the command that repeats the run.
+func (r repetition) command() string {
 	program, flags := workspace()+"go test", buildFlags()
 	if lab := subtests.Command(); lab != "" { // It sets the workspace and the tags itself.
 		program = lab
 		flags = lists.Filter(flags, func(flag string) bool { return !strings.HasPrefix(flag, "-tags=") })
 	}
-	command := slices.Concat([]string{"-run", pattern(t)}, flags)
+	command := slices.Concat([]string{"-run", pattern(r.test)}, flags)
 	if testing.Short() {
 		command = append(command, "-short")
 	}
@@ -65,13 +74,10 @@ func repeatLine(t *testing.T, plan *Plan, seed uint64) string {
 		command = slices.Concat(command, []string{"-args"}, own)
 	}
 	line := program + " " + lists.Join(command, " ", quoted)
-	if strings.HasPrefix(t.Name(), "Fuzz") { // its input has seed and faults
+	if r.isDefault {
 		return line
 	}
-	if subtests.Command() != "" && plan.Seeds == 1 && plan.textOf(seed) == "1" { // The test has no other seed.
-		return line
-	}
-	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(plan.textOf(seed)), line)
+	return fmt.Sprintf("%s=%s %s", seedVariable, quoted(r.seed), line)
 }
 
 // workspace returns the assignment of GOWORK before a command, if the test was built with that variable.
@@ -82,9 +88,10 @@ func workspace() string {
 	return ""
 }
 
-// debugLine returns the command with which Delve builds the test with the hooks, and runs a seed in that process.
-func debugLine(t *testing.T, plan *Plan, seed uint64) string {
-	hooks, err := overlay.Generate(t.Context(), startDirectory)
+// debugCommand returns the command with which Delve builds the test with the hooks, and repeats the run in that
+// process.
+func (r repetition) debugCommand(ctx context.Context) string {
+	hooks, err := overlay.Generate(ctx, startDirectory)
 	if err != nil {
 		return "none: " + err.Error()
 	}
@@ -92,15 +99,14 @@ func debugLine(t *testing.T, plan *Plan, seed uint64) string {
 	if err != nil {
 		return "none: " + err.Error()
 	}
-	variables := fmt.Sprintf("%s=%s %s=0 %s=%s", overlayVariable, never, shrinkVariable, seedVariable,
-		quoted(plan.textOf(seed)))
+	variables := fmt.Sprintf("%s=%s %s=0 %s=%s", overlayVariable, never, shrinkVariable, seedVariable, quoted(r.seed))
 	if root := hooks.OwnRoot(); root != "" {
 		variables += fmt.Sprintf(` GOTOOLCHAIN=local GOROOT=%s PATH=%s:"$PATH"`, quoted(root),
 			quoted(filepath.Join(root, "bin")))
 	}
 	// Delve splits its build flags as a shell does.
 	build := lists.Join(append(buildFlags(), overlay.Optimized, overlayFlag), " ", quoted)
-	command := []string{"dlv", "test", "--build-flags=" + build, "--", "-test.run", pattern(t)}
+	command := []string{"dlv", "test", "--build-flags=" + build, "--", "-test.run", pattern(r.test)}
 	if testing.Short() {
 		command = append(command, "-test.short")
 	}

@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -24,7 +27,8 @@ func Fuzz(f *testing.F, plan Plan, start func(n *Node) (Server, error)) {
 	if plan.Schedule != nil || plan.Rules {
 		f.Fatal("simulation: the fuzzer chooses the faults: want a plan without Schedule and Rules")
 	}
-	plan, err := plan.withDefaults()
+	plan.Explore = false
+	plan, err := plan.forTest()
 	if err != nil {
 		f.Fatalf("simulation: %v", err)
 	}
@@ -35,26 +39,47 @@ func Fuzz(f *testing.F, plan Plan, start func(n *Node) (Server, error)) {
 	f.Add(uint64(1), []byte(nil)) // no fault
 	f.Fuzz(func(t *testing.T, seed uint64, input []byte) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in a search
-		one, err := plan.reduce(smaller{
-			Seed: max(seed, 1), Nodes: plan.Nodes, Clients: plan.Concurrency, Rate: plan.Rate,
-			Time: fuzzTime(&plan, input), Faults: faultsOf(templates, input, fuzzTime(&plan, input)),
-		})
-		if err != nil {
+		test := trial.Test{Plan: plan.forSearch(t.Name())}
+		test.Plan.Seed = max(seed, 1)
+		test.Plan.TimeLimit = fuzzTime(&plan, input)
+		test.Faults.Steps = faultsOf(templates, input, test.Plan.TimeLimit)
+		if err := plan.of(test).validate(); err != nil {
 			t.Fatalf("simulation: %v", err)
 		}
-		fuzzing := flag.Lookup("test.fuzzworker").Value.String() == "true"
+		isFuzzing := flag.Lookup("test.fuzzworker").Value.String() == "true"
 		runs := tries
-		if fuzzing || strings.HasPrefix(path.Base(t.Name()), "seed#") {
+		if isFuzzing || strings.HasPrefix(path.Base(t.Name()), "seed#") {
 			runs = 1 // it has not failed yet
 		}
 		for range runs {
 			// While Go makes a failing input smaller, each of its attempts would write a report.
-			m := wanted{Report: !fuzzing}.message(t, one, play(t, one, max(seed, 1), start))
-			if m.Failure != "" {
-				t.Fatal(m.Failure)
-			}
+			fuzzOnce(t, plan.of(test), test, start, !isFuzzing)
 		}
 	})
+}
+
+// fuzzOnce plays the test of an input, and ends t if it fails.
+func fuzzOnce(t *testing.T, plan *Plan, test trial.Test, start func(*Node) (Server, error), wantsReport bool) {
+	played := play(t, plan, test.Plan.Seed, start)
+	judgement := plan.judge(t.Context(), played.record(""))
+	if judgement.Status != rundir.StatusInvalid && judgement.Status != rundir.StatusFailed {
+		return
+	}
+	if !wantsReport {
+		t.Fatal(decisionOf(judgement, ""))
+	}
+	dir, err := rundir.NewTimeDirectory(subtests.RunsDirectory(), test.Plan.Name, time.Now())
+	if err == nil {
+		j := job{Test: test, Dir: rundir.Directory(dir), Command: repetition{test: t.Name(), isDefault: true}.command()}
+		_, err = j.save(t.Context(), plan, played)
+	}
+	if err == nil {
+		_, _, err = redraw(rundir.Directory(dir))
+	}
+	if err != nil {
+		t.Fatalf("%s\nreport: none: %v", decisionOf(judgement, ""), err)
+	}
+	t.Fatal(describeRun(rundir.Directory(dir), ""))
 }
 
 const (

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // FuzzSearch is run by TestAFuzzerFindsFaults, which sets the bug.
@@ -39,7 +40,7 @@ func TestAFuzzerFindsFaults(t *testing.T) {
 }
 
 func FuzzEachInputIsASchedule(f *testing.F) {
-	plan, err := Plan{}.withDefaults()
+	plan, err := Plan{}.forTest()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -49,7 +50,7 @@ func FuzzEachInputIsASchedule(f *testing.F) {
 	f.Fuzz(func(t *testing.T, input []byte) {
 		limit := fuzzTime(&plan, input)
 		steps := faultsOf(templates, input, limit)
-		_, err := plan.reduce(smaller{Seed: 1, Nodes: 3, Clients: 1, Rate: 1, Time: limit, Faults: steps})
+		err := schedule.Schedule{Steps: steps}.Validate(plan.nodeNames(), limit)
 		if err != nil || limit < fuzzEnd || limit > fuzzLimit || len(steps) > len(input)/fuzzStep {
 			t.Errorf("%s, %d faults: %v", limit, len(steps), err)
 		}

@@ -2,86 +2,117 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"path/filepath"
+	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
-	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
-	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/subtests"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
 	checkTimeout = 20 * time.Second // real time of a checker for one seed
 	checkMemory  = 1 << 30
+
+	// stacksFile has the stacks of the nodes that did not answer, and outputFile what the simulator has printed.
+	stacksFile = "goroutines.txt"
+	outputFile = "output.log"
 )
 
-// judge judges a seed. It is called after the bubble has ended, because the timeouts of the checkers are in real time.
-func (o *outcome) judge(ctx context.Context, plan *Plan) decision {
-	if len(o.Problems) > 0 {
-		return decision{Why: "the simulation cannot run: " + strings.Join(o.Problems, "; "), Failed: true}
-	}
-	plan = plan.of(o.Seed)
-	return decisionOf(verdict.Judge(ctx, o.record("", rundir.Facts{Started: time.Now()}), plan.judgeOptions("")))
+// job is a test whose run directory exists.
+type job struct {
+	// Test has no random faults.
+	Test trial.Test
+	Dir  rundir.Directory
+	// Command repeats the test.
+	Command string
 }
 
-// record returns the run of a seed. facts has what depends on where and when it ran.
-func (o *outcome) record(dir rundir.Directory, facts rundir.Facts) *rundir.Run {
-	facts.Nodes, facts.Ended, facts.Planned = o.Nodes, facts.Started.Add(o.Virtual), len(o.Schedule.Steps)
-	facts.Virtual, facts.LeaderUnreported = true, !o.Reports
+// perform plays a job in this process, and saves its run with the verdict.
+func (j job) perform(t *testing.T, plan *Plan, start func(*Node) (Server, error)) (rundir.Status, error) {
+	plan = plan.of(j.Test)
+	return j.save(t.Context(), plan, play(t, plan, j.Test.Plan.Seed, start))
+}
+
+// save judges what came of a job, and writes a run directory like that of a real run.
+func (j job) save(ctx context.Context, plan *Plan, o *outcome) (rundir.Status, error) {
+	run := o.record(j.Dir)
+	run.Facts.Command = j.Command
+	texts := make(map[string][]string)
+	for node, lines := range o.Logs {
+		texts[filepath.Join(j.Dir.Node(node), "node.log")] = lines
+	}
+	if o.Blocked != "" {
+		texts[filepath.Join(string(j.Dir), stacksFile)] = []string{o.Blocked}
+	}
+	saved := j.Test.Plan
+	saved.Schedule = filepath.Base(j.Dir.Schedule())
+	if err := errors.Join(rundir.SavePlan(j.Dir.Plan(), saved, j.Command), run.Save(texts)); err != nil {
+		return rundir.StatusFailed, err
+	}
+	judgement := plan.judge(ctx, run)
+	if o.Swapless && !plan.Rules {
+		judgement.Caveats = append(judgement.Caveats,
+			"the server has no method CompareAndSwap, so clients only read and write")
+	}
+	return judgement.Status, rundir.SaveJudgement(j.Dir, judgement)
+}
+
+// record returns the run of a seed.
+func (o *outcome) record(dir rundir.Directory) *rundir.Run {
+	facts := rundir.NewFacts(dir, fmt.Sprintf("seed-%d", o.Seed), time.Now(), o.Nodes)
+	facts.Notes = []string{"times count from the start of the seed"}
+	facts.Ended = facts.Started.Add(o.Virtual)
+	facts.Planned = len(o.Schedule.Steps)
+	facts.Virtual = true
+	facts.Interrupted = o.IsInterrupted
+	facts.LeaderUnreported = !o.Reports
 	facts.StatusAdvice = statusAdvice
-	facts.GoTest = &rundir.GoTest{
-		Stuck: o.Stuck, StopTimeout: stopLimit, Goroutines: excerpt(o.Remain), Deadlocked: o.Deadlocked,
-	}
+	facts.GoTest = &o.GoTest
 	header := histories.Header{Run: facts.ID, Started: facts.Started}
+	active := rundir.NewActive(dir, facts, func(string, ...any) {})
+	for _, problem := range o.Problems {
+		active.AddProblem(errors.New(problem))
+	}
 	return &rundir.Run{
-		Dir: dir, Facts: facts, Schedule: o.Schedule, History: &histories.History{Header: header, Events: o.History},
+		Dir: dir, Facts: active.Facts(), Schedule: o.Schedule,
+		History: &histories.History{Header: header, Events: o.History},
 	}
 }
 
-// judgeOptions returns what the plan promises. The checkers write their pictures to dir.
-func (p *Plan) judgeOptions(dir rundir.Directory) verdict.Options {
-	return verdict.Options{
-		Workload:     p.Workload.Checkers(checkLimits(dir)),
+// judge judges a run by what the plan promises. It is called after the bubble has ended, because the timeouts of the
+// checkers are in real time.
+func (p *Plan) judge(ctx context.Context, run *rundir.Run) *rundir.Judgement {
+	return verdict.Judge(ctx, run, verdict.Options{
+		Workload:     p.Workload.Checkers(checkLimits(run.Dir)),
 		QuorumServes: &service.QuorumServes{Bound: max(0, p.ServeWithin)}, RecoveryLimit: p.RecoveryLimit, MinOK: p.minOK(),
 		Advice: needsOfTests,
+	})
+}
+
+// minOK returns how many operations must succeed, or the seed has tested nothing. A script may need only one.
+func (p *Plan) minOK() int {
+	if p.Rules {
+		return 1
 	}
+	return 10
 }
 
 func checkLimits(dir rundir.Directory) checkers.Limits {
 	return checkers.Limits{Timeout: checkTimeout, Memory: checkMemory, Dir: string(dir)}
 }
 
-// decision is the verdict of a seed, with the result that decides it.
-type decision struct {
-	Verdict      checkers.Verdict // empty: the simulation cannot run
-	Checker, Why string
-	Identity     recurrence.Identity // of the failure
-	Failed       bool
-	Unchecked    string            // names the checkers that had no input
-	Test         *tally.Test       // nil if the simulation cannot run
-	judgement    *rundir.Judgement // nil if the simulation cannot run, or in another process than the one that judged
-}
-
-func decisionOf(j *rundir.Judgement) decision {
-	overall := checkers.Verdict(j.Verdict)
-	test := tally.Classify(j)
-	if j.Status == rundir.StatusFailed {
-		return decision{Verdict: overall, Why: j.Headline, Failed: true, Test: &test, judgement: j}
-	}
-	decides := func(r checkers.Result) bool { return r.EffectiveVerdict() == overall }
-	first := j.Results[slices.IndexFunc(j.Results, decides)]
-	return decision{
-		Verdict: overall, Checker: first.Checker, Why: first.Summary, Failed: overall == checkers.Invalid,
-		Identity:  recurrence.IdentityOf(j.Kind, j.Results),
-		Unchecked: verdict.UncheckedNote(j.Results), Test: &test, judgement: j,
-	}
-}
+const statusAdvice = "a method Status of the server with its role and term (see simulation.Reporter)"
 
 // needsOfTests says how a Go test, which has neither flags nor a system file, gives a checker what it lacks.
 var needsOfTests = map[checkers.Need]string{
@@ -98,47 +129,22 @@ var needsOfTests = map[checkers.Need]string{
 
 const needProgram = "a whole program (checker simulate --system)"
 
-func (v decision) String() string {
-	if v.Checker == "" {
-		return v.Why
+// redraw writes the reports of a run, unless that is valid and checker lab does not show it.
+func redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
+	run, runErr := rundir.Load(dir)
+	judgement, judgementErr := rundir.LoadJudgement(dir)
+	plan, planErr := plans.Load(dir.Plan())
+	if err := errors.Join(runErr, judgementErr, planErr); err != nil {
+		return nil, nil, err
 	}
-	return fmt.Sprintf("%s: %s: %s", strings.ToUpper(string(v.Verdict)), v.Checker, v.Why)
-}
-
-// stacks returns the stacks that explain a decision, after a line break; nothing if it is not about liveness.
-func (o *outcome) stacks(v decision) string {
-	aboutLiveness := v.Checker == new(service.Liveness).Name() || v.Checker == new(service.QuorumServes).Name()
-	if !aboutLiveness {
-		return ""
+	report := publish.Report(run, judgement)
+	if judgement.Status == rundir.StatusValid && subtests.Command() == "" {
+		return judgement, report, nil
 	}
-	if roles := o.rolesWithoutLeader(); roles != "" && o.Deadlocked == "" { // the stacks would only show idle nodes
-		return "\nthe nodes answer but elect no leader: " + roles
-	}
-	if o.Blocked == "" {
-		return ""
-	}
-	return "\n\n" + excerpt(o.Blocked) + "\n"
-}
-
-// rolesWithoutLeader describes the last status of each node, if all have one and none has ever led.
-func (o *outcome) rolesWithoutLeader() string {
-	last := make(map[string]*histories.Status)
-	for _, e := range o.History {
-		if e.Status == nil {
-			continue
-		}
-		if e.Status.Role == "leader" {
-			return ""
-		}
-		last[e.Node] = e.Status
-	}
-	var roles []string
-	for _, node := range o.Nodes {
-		status := last[node]
-		if status == nil || status.Role == "" {
-			return ""
-		}
-		roles = append(roles, node+" is a "+status.Role+histories.InTerm(" in term %d", status.Term))
-	}
-	return strings.Join(roles, ", ")
+	report.Name = plan.Name
+	report.System = plan.System
+	report.Seed = plan.Seed
+	report.Plan = publish.PlanFields(plan)
+	report.Limits = checkLimits(dir)
+	return judgement, report, publish.Run(run, report, plan.Digest(plan.System))
 }

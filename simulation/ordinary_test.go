@@ -87,11 +87,11 @@ type Echo struct{}
 func (Echo) Echo(in int, out *int) error { *out = in; return nil }
 
 var (
-	timers     = sync.Pool{New: func() any { return time.NewTimer(time.Hour) }}
-	lazy       = sync.OnceValue(func() chan int { return make(chan int, 1) })
-	outside    = make(chan int)
-	startCount atomic.Int32 // in this process
-	shared     sync.Mutex
+	timers      = sync.Pool{New: func() any { return time.NewTimer(time.Hour) }}
+	lazyChannel = sync.OnceValue(func() chan int { return make(chan int, 1) })
+	outside     = make(chan int)
+	startCount  atomic.Int32 // in this process
+	shared      sync.Mutex
 )
 
 func waitOutside() { <-outside }
@@ -158,7 +158,7 @@ var behaviours = map[string]func(n *Node, b *behaving){
 			timers.Put(timer)
 		}
 	},
-	"lazy": func(*Node, *behaving) { lazy() <- 1; <-lazy() },
+	"lazy": func(*Node, *behaving) { lazyChannel() <- 1; <-lazyChannel() },
 	"killed": func(n *Node, _ *behaving) {
 		every(tenth, func() {
 			if n.cluster.running(n.Name) != n {
@@ -286,31 +286,6 @@ func TestSeedsThatAreNotFinishedAreReported(t *testing.T) {
 	testenv.Slow(t)
 	behave(t, os.Args[0], "slow", false, `no seed was completed`)
 	behave(t, os.Args[0], "exit", false, `ended the process: exit status 0`)
-	s := &searching{}
-	s.count(message{Seed: 7})
-	if s.count(message{Seed: 8, Done: true}); s.tally.Tests() != 1 || !slices.Equal(s.unfinished, []uint64{7}) {
-		t.Errorf("%d tried, unfinished: %d", s.tally.Tests(), s.unfinished)
-	}
-}
-
-func TestOnlyASeedThatTheTallyLacksCountsAsAborted(t *testing.T) {
-	crashed := decision{Checker: ended}
-	for name, c := range map[string]struct {
-		last           message
-		tests, decided int
-	}{
-		"a crash":             {message{Seed: 1, Failure: "panic", decision: crashed}, 1, 1},
-		"a hang":              {message{Seed: 1, Failure: "hang"}, 1, 0},
-		"a violation":         {message{Seed: 1, Failure: "stale read", Done: true}, 0, 0},
-		"the end of the time": {message{Seed: 1}, 0, 0},
-		"no simulator":        {message{Failure: "not started"}, 0, 0},
-	} {
-		s := &searching{}
-		s.countAborted(c.last)
-		if s.result.Tests != c.tests || s.result.Decided != c.decided {
-			t.Errorf("%s counts as %d tests, of which %d are decided", name, s.result.Tests, s.result.Decided)
-		}
-	}
 }
 
 func TestAPanicComesBeforeTheLogAndAllOutputIsSaved(t *testing.T) {

@@ -1,16 +1,8 @@
 package simulation
 
 import (
-	"errors"
-	"fmt"
-	"os"
 	"regexp"
 	"strings"
-	"testing"
-
-	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/search/subtests"
 )
 
 const (
@@ -59,49 +51,11 @@ func causeFirst(output string) string {
 	return cause + "\n\nthe output before that ended with:\n" + last
 }
 
-// ended stands for the checker if the process has ended.
-const ended = "process"
-
-// crash returns the message about a seed that has ended its process.
-func crash(t *testing.T, plan *Plan, last message, err error, output string) message {
-	last.History = nil // a crash has none
-	last.decision = decision{Checker: ended, Why: err.Error(), Failed: true}
-	last.Excerpt = causeFirst(output)
-	last.Failure = fmt.Sprintf("seed %d ended the process: %v\n%s\nrepeat: %s",
-		last.Seed, err, last.Excerpt, repeatLine(t, plan, last.Seed))
-	return last
-}
-
-// stall returns the message about a seed that does not end. It names no checker, so the test is not made smaller:
-// each attempt would take seconds.
-func stall(t *testing.T, plan *Plan, last message, explanation string) message {
-	why, stacks, _ := strings.Cut(explanation, "\n")
-	last.Hangs = true
-	last.Excerpt = excerpt(stacks)
-	last.decision = decision{Why: why, Failed: true}
-	last.Failure = fmt.Sprintf("seed %d hangs: %s\nrepeat: %s",
-		last.Seed, excerpt(explanation), repeatLine(t, plan, last.Seed))
-	return last
-}
-
-// saveOutput saves what a process has printed, and adds the place to its failure.
-func (m *message) saveOutput(t *testing.T, output string) {
-	path, err := writeOutput(t, output)
-	if err != nil {
-		path = "not saved: " + err.Error()
+// recordExit records that a simulator has ended with some output.
+func (o *outcome) recordExit(exit error, output string) {
+	o.Exit = exit.Error()
+	o.LastOutput = causeFirst(output)
+	if first, _, _ := strings.Cut(o.LastOutput, "\n"); causes[0].MatchString(first) {
+		o.Crash = first
 	}
-	m.Output = path
-	m.Failure += "\noutput: " + path
-}
-
-func writeOutput(t *testing.T, output string) (path string, err error) {
-	if err := rundir.MakeRuns(subtests.RunsDirectory()); err != nil {
-		return "", err
-	}
-	file, err := os.CreateTemp(subtests.RunsDirectory(), files.SafeName(t.Name(), "_", '-')+"-*.log")
-	if err != nil {
-		return "", err
-	}
-	_, err = file.WriteString(output)
-	return file.Name(), errors.Join(err, file.Close())
 }

@@ -1,8 +1,6 @@
 package simulation
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
+	"github.com/capsize-raft/capsize/internal/run/observer"
 )
 
 // startDirectory is that of the package, whichever directory a test has changed to.
@@ -25,25 +24,35 @@ var rebuilt struct {
 	program []byte // nil: there are no hooks
 }
 
-// chooseProgram chooses the program of the simulators: this test with the hooks if that is possible, else as it is.
-func (s *searching) chooseProgram() error {
-	own, err := os.Executable()
+// startLimitWithoutHooks is the real time in which the nodes may start without the hooks. Nodes that need them may
+// never start.
+const startLimitWithoutHooks = 5 * time.Second
+
+// prepare chooses the program of the simulators, and returns what its servers can do. It first starts the nodes without
+// the hooks, because that finds a missing method in a moment, whereas the first build with the hooks takes minutes.
+func (s *simulators) prepare() (can abilities, err error) {
+	s.program, err = os.Executable()
 	if err != nil {
-		return fmt.Errorf("find the program of the test: %w", err)
+		return can, fmt.Errorf("find the program of the test: %w", err)
 	}
-	s.program = own
-	if hooks.Installed() {
-		s.hooked = true
-		return s.selfTest()
-	}
-	if os.Getenv(overlayVariable) == never {
-		return nil
+	s.hooked = hooks.Installed()
+	if s.hooked || os.Getenv(overlayVariable) == never {
+		return s.startNodes(selfTestLimit)
 	}
 	if rebuilt.program == nil {
-		if err := s.tryStart(); err != nil {
-			return err
+		if _, err := s.startNodes(startLimitWithoutHooks); err != nil {
+			return can, err
 		}
 	}
+	if err := s.useHooks(); err != nil {
+		return can, err
+	}
+	return s.startNodes(selfTestLimit)
+}
+
+// useHooks replaces the program by this test with the hooks, if that can be built.
+func (s *simulators) useHooks() error {
+	own := s.program
 	s.program = filepath.Join(s.t.TempDir(), filepath.Base(own))
 	rebuilt.Do(func() {
 		var err error
@@ -65,12 +74,12 @@ func (s *searching) chooseProgram() error {
 }
 
 // rebuild builds s.program, proves its hooks, and returns its content.
-func (s *searching) rebuild() ([]byte, error) {
+func (s *simulators) rebuild() ([]byte, error) {
 	var limit time.Duration
 	if deadline, limited := s.t.Deadline(); limited {
 		limit = max(1, (time.Until(deadline)-margin)*3/4) // the rest is for seeds without hooks
 	}
-	ctx, cancel := s.until(limit)
+	ctx, cancel := before(s.t, margin, limit)
 	defer cancel()
 	test := overlay.Test{Dir: startDirectory, Output: s.program, Cover: testing.CoverMode(), Progress: os.Stderr}
 	err := test.Build(ctx)
@@ -80,20 +89,25 @@ func (s *searching) rebuild() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.selfTest(); err != nil {
-		return nil, err
+	if reply := s.ask(selfTestLimit); reply.BrokenHooks != "" {
+		return nil, errors.New("the self-test has failed: " + reply.BrokenHooks)
 	}
 	return os.ReadFile(s.program)
 }
 
 const selfTestLimit = time.Minute
 
-func (s *searching) selfTest() error {
-	ctx, cancel := context.WithTimeout(s.t.Context(), selfTestLimit)
-	defer cancel()
-	m := s.run(ctx, share{Call: s.call, Seed: "1", SelfTest: true}, func(message) {})
-	if m.Failure != "" || !m.Done {
-		return fmt.Errorf("the self-test has failed: %s", cmp.Or(m.Failure, "it does not end"))
+// startNodes returns what the servers can do. If the nodes do not start in time, the first test will say why, so it
+// assumes the least.
+func (s *simulators) startNodes(limit time.Duration) (abilities, error) {
+	reply := s.ask(limit)
+	switch {
+	case reply.BrokenHooks != "":
+		return reply.abilities, errors.New("the self-test has failed: " + reply.BrokenHooks)
+	case reply.Unfit != "":
+		return reply.abilities, errors.New("the simulation cannot run: " + reply.Unfit)
+	case reply.Survey == nil:
+		reply.Survey = (&cluster{plan: new(Plan), names: []string{""}, observer: new(observer.Observer)}).forFaults().Survey()
 	}
-	return nil
+	return reply.abilities, nil
 }

@@ -3,248 +3,170 @@ package simulation
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/loglines"
-	"github.com/capsize-raft/capsize/internal/run/observer"
-	"github.com/capsize-raft/capsize/internal/script/checklist"
-	"github.com/capsize-raft/capsize/internal/script/moves"
+	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
-	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
-const statusAdvice = "a method Status of the server with its role and term (see simulation.Reporter)"
+const (
+	// setupName is the subtest without faults that precedes the rules.
+	setupName = "setup"
+	// setupElections is how long its clients run, in elections.
+	setupElections = 10
+)
 
-// ruleResults has the results of the rules so far.
-type ruleResults struct {
-	checklist.Count
-	warnings      []string
-	foundExpected bool
-	shown         map[string]string // by the kind of a failure: the rule that has printed one
-}
-
-// testRules runs the script of each rule in a subtest.
-func testRules(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
+// testRules runs the scripts of the rules that -run selects, and reports each in its subtest.
+func (r *runner) testRules() {
+	t := r.t
 	t.Helper()
-	if os.Getenv(seedVariable) == "" {
-		plan.publish(t, subtests.Result{}) // The checklist gets a verdict even if -run selects no rule.
-	}
-	if !checkSetup(t, *plan, start) {
+	if !t.Run(setupName, r.testSetup) {
 		return
 	}
-	plan.checklist = &ruleResults{shown: make(map[string]string)}
+	selected := []rules.Rule{}
+	var waiting []*subtest
 	for _, rule := range rules.All {
-		if plan.checklist.foundExpected {
-			return
+		if s := beginSubtest(t, rule.Name); s != nil {
+			selected = append(selected, rule)
+			waiting = append(waiting, s)
+			defer s.end(func(t *testing.T) { t.Skip("the search has failed") })
 		}
-		t.Run(rule.Name, func(t *testing.T) {
-			scripted := plan.withScript(rule)
-			if lack := scripted.lackFor(rule); lack != "" {
-				line := checklist.Line{Result: checklist.NotApplicable, Why: lack}
-				plan.checklist.Add(line)
-				plan.publish(t, subtests.Result{Rule: rule.Name, Line: line})
-				t.Skip("not applicable: " + lack)
-			}
-			t.Logf("%s (%s)", rule.Statement, rule.Section)
-			search(t, scripted, start)
-		})
 	}
-	isSearch := os.Getenv(simulatorVariable) == "" && os.Getenv(seedVariable) == ""
-	results := plan.checklist
+	if len(selected) == 0 && subtests.Command() == "" {
+		return
+	}
+	result := r.searchRules(selected)
+	for i, line := range result.Rules {
+		if rule, _ := rules.Named(line.Name); rule.RepeatsUpdates && subtests.Command() != "" {
+			result.Rules[i].Why = "it tests a service on top of Raft, and not the Raft itself"
+		}
+	}
+	r.publish(result)
+	for i, s := range waiting {
+		s.end(func(t *testing.T) { r.reportRule(t, selected[i], result) })
+	}
+	isExpected := r.plan.Expect != "" && !r.choice.repeats
 	switch {
-	case !isSearch || results.foundExpected:
-	case t.Failed():
-		t.Log(results.Count)
-	case plan.Expect != "":
-		t.Errorf("%s found no violation of a rule, but was expected to", plan.Expect)
-	case results.Count == (checklist.Count{}): // -run has selected none
-	case !results.IsEnough():
-		t.Errorf("too few rules were reached: %s; -v says why, and Plan.Election may help; see %s", results.Count,
-			reports.Troubleshooting)
+	case isExpected && len(result.Failures) == 0:
+		t.Errorf("%s found no violation of a rule, but was expected to", r.plan.Expect)
+	case isExpected || result.Status == int(rundir.StatusValid) || t.Failed():
+		t.Log(result.Rules)
 	default:
-		t.Log(results.Count)
+		t.Errorf("%s; -v says why, and Plan.Election may help; see %s%s", result.Headline, reports.Troubleshooting,
+			describeUndecided(result))
 	}
-	for _, warning := range results.warnings {
-		t.Log("warning: " + warning)
-	}
+	logRemarks(t, result)
 }
 
-// withScript returns the plan of a rule.
-func (p Plan) withScript(rule rules.Rule) *Plan {
-	election := cmp.Or(p.Election, assumed.Election)
-	p.Nodes = cmp.Or(p.given.Nodes, rule.Size())
-	p.Seeds = cmp.Or(p.given.Seeds, 1)
-	script, limit := checklist.Script(rule, election, true)
-	p.TimeLimit = cmp.Or(p.given.TimeLimit, limit)
-	p.Schedule = &schedule.Schedule{Script: script}
-	return &p
-}
-
-// lackFor says why the script of a rule cannot run, or nothing if it can.
-func (p *Plan) lackFor(rule rules.Rule) string {
-	if !slices.Contains(rule.Sizes(), p.Nodes) {
-		return fmt.Sprintf("it needs %s nodes, so leave out Plan.Nodes", rule.SizesText())
-	}
-	isLab := subtests.Command() != "" // The usual remedies would lead a student astray.
+// testSetup runs a cluster without faults, and fails if it does not work. Otherwise each rule would fail in the same
+// way. It leaves the violations of a cluster that serves to the rules.
+func (r *runner) testSetup(t *testing.T) {
+	plan := r.usual
+	plan.Nemesis = []string{"none"}
+	plan.Rate = 10
+	plan.TimeLimit = setupElections * r.described.Space.Election
+	result := r.searchSeeds(t, search.Options{Plan: plan}, 1)
+	const broken = "no rule was tested, because the cluster does not work even without faults: "
 	switch {
-	case rule.RepeatsUpdates && isLab:
-		return "it tests a service on top of Raft, and not the Raft itself"
-	case rule.RepeatsUpdates:
-		return "it needs " + moves.WhyNoRepeats
+	case len(result.Failures) > 0 && result.Coverage.Operations == 0 && r.plan.Expect == "":
+		r.publish(result)
+		t.Fatal(broken + describeFailure(result.Failures[0]))
+	case result.Failed > 0 || result.Obstacle.Reason != "" && len(result.Failures) == 0:
+		r.publish(result)
+		t.Fatal(broken + result.Headline + describeUndecided(result))
 	}
-	withoutServers := (&cluster{names: p.nodeNames(), observer: new(observer.Observer)}).forFaults()
-	for _, step := range rule.Faults() {
-		if withoutServers.Supports(step.Fault, step.Params) {
-			continue
-		}
-		lack := "it needs the fault " + strings.TrimSpace(step.Fault+" "+step.Params["kind"])
-		if isLab {
-			return lack + ", which a lab does not have"
-		}
-		return lack + ", and so " + string(needProgram)
-	}
-	return ""
 }
 
-// reachIn returns how far the script of the plan has come, if it has one.
-func (p *Plan) reachIn(history []histories.Event, hasFailed bool) *rules.Reach {
-	if !p.Rules {
+// searchRules plays the scripts of some rules with each seed of the plan, until a search is not valid. It returns that
+// one, or else the one in which most rules have held.
+func (r *runner) searchRules(selected []rules.Rule) (best *results.Exploration) {
+	r.t.Helper()
+	run := func(ctx context.Context, runner trial.Runner, o search.Options) (*results.Exploration, error) {
+		return search.RunRules(ctx, runner, o, selected)
+	}
+	count := cmp.Or(r.plan.given.Seeds, 1)
+	if r.choice.repeats {
+		count = 1
+	}
+	for i := range uint64(count) {
+		r.usual.Seed = r.choice.first + i
+		o := search.Options{Plan: r.usual, Shrink: r.shrinkBudget}
+		result := r.search(r.t, run, o, r.plan.Budget*time.Duration(len(selected)))
+		isValid := result.Status == int(rundir.StatusValid)
+		if len(result.Failures) > 0 || !isValid && r.plan.Expect == "" {
+			return result
+		}
+		if best == nil || result.Rules.Count(results.RuleHeld) > best.Rules.Count(results.RuleHeld) {
+			best = result
+		}
+	}
+	return best
+}
+
+// reportRule decides the subtest of a rule. A script that has not reached its situation has tested nothing.
+func (r *runner) reportRule(t *testing.T, rule rules.Rule, result *results.Exploration) {
+	t.Logf("%s (%s)", rule.Statement, rule.Section)
+	line := result.Rules[slices.IndexFunc(result.Rules, func(line results.Rule) bool { return line.Name == rule.Name })]
+	failed := slices.IndexFunc(result.Failures, func(f results.Failure) bool { return f.Rule == rule.Name })
+	fail := t.Fatal
+	if r.plan.Expect != "" && !r.choice.repeats {
+		fail = t.Log
+	}
+	switch {
+	case failed >= 0 && line.Result != results.RuleViolated:
+		fail(line.Why + "\n" + describeFailure(result.Failures[failed]))
+	case failed >= 0:
+		fail("violated:\n" + describeFailure(result.Failures[failed]))
+	case line.BlockedBy != "":
+		fail("it fails in the same way as " + line.BlockedBy + "\nreport: " + line.Report)
+	case line.Result == results.RuleHeld && line.Why != "":
+		t.Log("held, but unconfirmed: " + line.Why)
+	case line.Result == results.RuleHeld:
+		t.Log("held: " + strings.Join(line.Evidence, "; "))
+	default:
+		t.Skip(strings.ReplaceAll(string(line.Result), "-", " ") + ": " + line.Why)
+	}
+}
+
+// subtest has begun, and waits for its result. So one search can run the rules of all subtests at once.
+type subtest struct {
+	result chan func(*testing.T)
+	ended  chan struct{}
+}
+
+// beginSubtest begins a subtest, and returns nil if -run does not select it.
+func beginSubtest(t *testing.T, name string) *subtest {
+	s := &subtest{result: make(chan func(*testing.T)), ended: make(chan struct{})}
+	begun := make(chan struct{})
+	go func() {
+		defer close(s.ended)
+		t.Run(name, func(t *testing.T) {
+			close(begun)
+			report := <-s.result
+			report(t)
+		})
+	}()
+	select {
+	case <-begun:
+		return s
+	case <-s.ended:
 		return nil
 	}
-	rule, _ := rules.Named(p.Schedule.Script.Rule)
-	if hasFailed {
-		return new(rule.ReachAt(history, histories.Forever, true))
-	}
-	return new(rule.ReachIn(history))
 }
 
-// finishRule decides the subtest of a rule. A script that has not reached its situation has tested nothing.
-func (s *searching) finishRule(failure message) {
-	s.t.Helper()
-	list := s.plan.checklist
-	list.warnings = append(list.warnings, s.tally.Warnings()...)
-	switch {
-	case failure.Checker != "" && s.plan.Expect != "":
-		list.foundExpected = failure.Checker == s.plan.Expect
-		s.t.Logf("violated:\n%s", failure.Failure)
-		return
-	case failure.Failure != "":
-		s.failRule(failure)
-	}
-	if obstacle := s.tally.Obstacle(); obstacle != "" && s.plan.Expect == "" {
-		s.addLine(checklist.Line{Result: checklist.NotReached, Why: obstacle})
-		s.result.Verdict = s.tally.Verdict()
-		s.t.Fatal(obstacle)
-	}
-	line, reach := s.ruleLine()
-	s.addLine(line)
-	s.result.Evidence = reach.Evidence
-	switch {
-	case line.Result == checklist.Held && line.Why != "":
-		s.t.Log("held, but its situation is unconfirmed: " + line.Why)
-	case line.Result == checklist.Held:
-		s.t.Log("held: " + strings.Join(reach.Evidence, "; "))
-	case reach.NoSnapshot:
-		s.t.Skip("not applicable: no snapshot was observed for a node that had missed many writes")
-	default:
-		s.t.Skip(strings.ReplaceAll(string(line.Result), "-", " ") + ": " + line.Why)
-	}
-}
-
-// addLine records the result of the rule whose script has run.
-func (s *searching) addLine(line checklist.Line) {
-	s.plan.checklist.Add(line)
-	s.result.Rule = s.plan.Schedule.Script.Rule
-	s.result.Line = line
-}
-
-// failRule ends the subtest of a rule whose run has failed. One bug fails many rules, so only the first failure of a
-// kind is printed in full.
-func (s *searching) failRule(failure message) {
-	s.t.Helper()
-	list := s.plan.checklist
-	rule, _ := rules.Named(s.plan.Schedule.Script.Rule)
-	line := checklist.Line{Result: checklist.NotReached}
-	switch {
-	case failure.Reach != nil && failure.Reach.Why != "":
-		line.Why = "the run failed outside the situation of this rule: " + failure.Reach.Why
-	case failure.Identity.Kind == "":
-		line.Why = "the run has left no history, so nothing shows the situation of this rule"
-	case !rule.IsViolatedBy(rules.Failure{Symptom: failure.Identity.Kind}):
-		line.Why = "the script of this rule was running, but the failure need not contradict the rule"
-	default:
-		line.Result = checklist.Violated
-	}
-	s.addLine(line)
-	if line.Why != "" {
-		s.t.Log(line.Why)
-	}
-	if first, isShown := list.shown[failure.signature()]; isShown {
-		s.result.Failure = &subtests.Failure{Signature: failure.signature()}
-		s.t.Fatalf("it fails in the same way as %s\nrepeat: %s", first, repeatLine(s.t, s.plan, failure.Seed))
-	}
-	list.shown[failure.signature()] = rule.Name
-	s.t.Fatal(s.explain(failure))
-}
-
-// signature is the same for the same failures. Those without a verdict, such as hangs, differ by their first words.
-func (m message) signature() string {
-	if m.Identity.Kind != "" {
-		return fmt.Sprint(m.Identity)
-	}
-	lines := strings.SplitN(m.Failure, "\n", 3)
-	return fmt.Sprint(loglines.Words(m.Why), lists.Map(lines[:min(len(lines), 2)], loglines.Words))
-}
-
-// ruleLine returns the result of a rule without a violation. One seed is enough for it to hold.
-func (s *searching) ruleLine() (checklist.Line, rules.Reach) {
-	if s.tally.Count(tally.Passed) > 0 {
-		return checklist.LineOf(*s.passed.Reach, "", false), *s.passed.Reach
-	}
-	reach := *cmp.Or(s.undecided.Reach, new(rules.Reach))
-	return checklist.LineOf(reach, cmp.Or(s.undecided.Why, "the time has ended: raise -timeout or Budget"), false), reach
-}
-
-// awaitTerm waits until the first node reports a term, because a script would conclude that the server has none.
-func (c *cluster) awaitTerm() {
-	ctx, cancel := context.WithTimeout(context.Background(), c.plan.RecoveryLimit)
-	defer cancel()
-	for ; ctx.Err() == nil; time.Sleep(pollEvery) {
-		if status, _ := c.status(ctx, nil, c.names[0]); status.Term > 0 { // after an error it has none
-			return
-		}
-	}
-}
-
-// status asks the server of a node for its status, for a script.
-func (c *cluster) status(ctx context.Context, _ clusters.Cluster, node string) (histories.Status, error) {
-	n := c.running(node) // first, because a fault may kill it at any time
-	reporter, runs := c.server(node).(Reporter)
-	if n == nil || !runs {
-		return histories.Status{}, errors.New("it does not run")
-	}
-	var status histories.Status
-	ask := func() {
-		asked, isSteady := statusOf(reporter)
-		status = asked
-		status.Loose = asked.Loose || !isSteady
-	}
+// end lets a subtest report its result, unless it has ended, and waits for it.
+func (s *subtest) end(report func(*testing.T)) {
 	select {
-	case <-n.call(ask):
-		return status, nil
-	case <-ctx.Done():
-		return histories.Status{}, ctx.Err()
+	case s.result <- report:
+		<-s.ended
+	case <-s.ended:
 	}
 }

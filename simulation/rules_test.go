@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subject"
 )
 
 // The example in docs/examples/simulation/lab runs the scripts.
@@ -18,15 +19,16 @@ func TestARuleAppliesOnlyIfTheClusterHasItsSizeAndFaults(t *testing.T) {
 		lack  string
 	}{
 		{"log-survives-power-loss", 0, ""},
-		{"log-survives-power-loss", 1, "leave out Plan.Nodes"},
-		{"failed-sync", 0, "the fault disk error"},
+		{"log-survives-power-loss", 1, "has only clusters of 1"},
+		{"failed-sync", 0, "only a whole program"},
 	} {
-		plan, err := Plan{Rules: true, Nodes: c.nodes}.forTest()
+		r := runnerOf(t, Plan{Rules: true, Nodes: c.nodes})
+		s := &subject.Subject{Runner: r, Plan: r.usual, Described: r.described, System: r.described.Space}
 		rule, known := rules.Named(c.rule)
-		if err != nil || !known {
-			t.Fatalf("%s: %v", c.rule, err)
+		if !known {
+			t.Fatal(c.rule)
 		}
-		if lack := plan.withScript(rule).lackFor(rule); !strings.Contains(lack, c.lack) || (lack == "") != (c.lack == "") {
+		if lack := s.WhyUntestable(rule); !strings.Contains(lack, c.lack) || (lack == "") != (c.lack == "") {
 			t.Errorf("%s on %d nodes: %q, want %q", c.rule, c.nodes, lack, c.lack)
 		}
 	}
@@ -42,7 +44,7 @@ func TestAChecklistInWhichNoRuleHeldFails(t *testing.T) {
 		Test(t, Plan{Rules: true, Nodes: 2}, open(""))
 		return
 	}
-	command := exec.Command(os.Args[0], "-test.run="+pattern(t))
+	command := exec.Command(os.Args[0], "-test.run="+pattern(t.Name()))
 	command.Env = append(os.Environ(), inner+"=1")
 	out, err := command.CombinedOutput()
 	if err == nil || !strings.Contains(string(out), " rules: 0 held, ") {

@@ -16,6 +16,23 @@ import (
 	"github.com/capsize-raft/capsize/workloads"
 )
 
+// failureOf runs a second of a plan without faults, and describes the run.
+func failureOf(t *testing.T, plan Plan, start func(*Node) (Server, error)) string {
+	t.Helper()
+	plan.TimeLimit = time.Second
+	plan.Nemesis = []string{"none"}
+	r := runnerOf(t, plan)
+	r.start = start
+	o, err := r.Run(t.Context(), testsOf(t, r, 1)[0])
+	if err == nil {
+		err = o.Redraw(r)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return describeRun(rundir.Directory(o.Run.Dir), "")
+}
+
 // This test starts the checker instead of importing package harness, which would be compiled again with the hooks.
 func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
 	testenv.Slow(t)
@@ -26,9 +43,7 @@ func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
 	}
 	t.Setenv("TMPDIR", t.TempDir())
 	for bug, checker := range map[string]string{"nodes do not stop": "stops", "followers answer": "linearizability"} {
-		plan := brief(t)
-		plan.TimeLimit = time.Second
-		failure := wanted{Report: true}.message(t, plan, play(t, plan, 1, open(bug))).Failure
+		failure := failureOf(t, Plan{}, open(bug))
 		report := regexp.MustCompile(`(?m)^report: (/.*)$`).FindStringSubmatch(failure)
 		if !strings.HasPrefix(failure, "INVALID: "+checker+": ") || report == nil {
 			t.Fatalf("%s: %s", bug, failure)
@@ -44,7 +59,7 @@ func TestTheSavedVerdictIsThePrintedOne(t *testing.T) {
 			t.Fatalf("checker check: %v, %v", err, decodeErr)
 		}
 		for _, j := range []*rundir.Judgement{saved, checked} {
-			if got := decisionOf(j).String(); !strings.HasPrefix(failure, got+"\nreport: ") {
+			if got := decisionOf(j, ""); !strings.HasPrefix(failure, got+"\nreport: ") {
 				t.Errorf("%s: the directory has %q, but the test printed %q", bug, got, failure)
 			}
 		}
@@ -90,9 +105,7 @@ func (disputed) Check(context.Context, *checkers.Run) checkers.Result {
 
 func TestADisagreementOfPorcupineFailsTheTest(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	plan := brief(t)
-	plan.TimeLimit, plan.Workload = time.Second, disputed{plan.Workload}
-	failure := wanted{Report: true}.message(t, plan, play(t, plan, 1, open(""))).Failure
+	failure := failureOf(t, Plan{Workload: disputed{brief(t).Workload}}, open(""))
 	if !strings.HasPrefix(failure, "The harness failed") || !strings.Contains(failure, "Please report it") ||
 		!strings.Contains(failure, "report.html") {
 		t.Errorf("the failure is %q", failure)

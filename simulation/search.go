@@ -3,220 +3,155 @@ package simulation
 import (
 	"cmp"
 	"context"
-	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
-	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-const (
-	// margin is the time between the end of a search and the deadline of the test, and lastMargin that between the end
-	// of a simulator that hangs and the deadline.
-	margin     = 5 * time.Second
-	lastMargin = 2 * time.Second
-)
+// noBudget is the budget of a test without a deadline. No search takes that long.
+const noBudget = 365 * 24 * time.Hour
 
-// search tries the seeds, or only the one that the environment names.
-func search(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
+// searchFunc is [search.Run], or a function like it.
+type searchFunc func(context.Context, trial.Runner, search.Options) (*results.Exploration, error)
+
+// search runs a search for at most a time, where 0 leaves only the deadline of the test. Its files are removed after
+// the test, unless that has failed or checker lab shows them.
+func (r *runner) search(t *testing.T, run searchFunc, o search.Options, budget time.Duration) *results.Exploration {
 	t.Helper()
-	call := callOf(t)
-	if text := os.Getenv(simulatorVariable); text != "" {
-		var s share
-		if err := json.Unmarshal([]byte(text), &s); err != nil {
-			t.Fatalf("%s=%s: %v", simulatorVariable, text, err)
-		}
-		if call == s.Call {
-			simulate(t, plan, s, start)
-		}
-		return
-	}
-	var seed uint64
-	var err error
-	if text := os.Getenv(seedVariable); text != "" {
-		plan, seed, err = plan.at(text)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if warning := versionWarning(plan); warning != "" {
-			fmt.Fprintln(os.Stderr, "simulation: "+warning)
-		}
-	}
-	s := &searching{t: t, plan: plan, test: pattern(t), call: call}
-	s.shrinkBudget, err = shrinkBudget(plan)
+	runs, err := rundir.NewTimeDirectory(subtests.RunsDirectory(), r.usual.Name, time.Now())
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("simulation: %v", err)
 	}
-	if err := s.chooseProgram(); err != nil {
-		t.Fatal(err)
-	}
-	s.began = time.Now()
-	if seed == 0 {
-		s.all()
-	} else {
-		s.repeat(seed, start)
-	}
-}
-
-// searching is the state of a search.
-type searching struct {
-	t            *testing.T
-	plan         *Plan
-	test, call   string // with which a simulator finds this call of Test
-	program      string // of the simulators
-	hooked       bool   // it has the hooks
-	alone        atomic.Bool
-	shrinkBudget time.Duration
-	began        time.Time
-	result       subtests.Result // for checker lab
-
-	mu         sync.Mutex
-	tally      tally.Tally
-	virtual    time.Duration
-	undecided  message // the first such seed, or one with an obstacle
-	passed     message // the first such seed
-	unfinished []uint64
-	unchecked  string // the shortest note on the checkers that had no input
-}
-
-// until returns a context that ends after a time, or shortly before the deadline of the test. 0 sets no time.
-func (s *searching) until(limit time.Duration) (context.Context, context.CancelFunc) {
-	return s.before(margin, limit)
-}
-
-// all tries the seeds of the plan, and decides the test.
-func (s *searching) all() {
-	s.t.Helper()
-	defer s.publish()
-	failure := s.withinBudget(s.plan)
-	s.countAborted(failure)
-	if s.plan.checksSetup {
-		s.finishSetup(failure)
-		return
-	}
-	if s.plan.Rules {
-		s.finishRule(failure)
-		return
-	}
-	// An expected bug may need a fault that only drawn tests have. These cannot fail a test that would pass without them.
-	if s.plan.Expect != "" && failure.Checker != s.plan.Expect && !s.plan.Explore && s.plan.canExplore() {
-		drawn := s.withinBudget(s.plan.exploring())
-		if drawn.Checker == s.plan.Expect {
-			failure = drawn
+	r.t.Cleanup(func() {
+		if !r.t.Failed() && subtests.Command() == "" && r.plan.Expect == "" {
+			_ = os.RemoveAll(runs) // It is in a temporary directory.
 		}
+	})
+	o.Plan.Runs = runs
+	o.Budget = cmp.Or(budget, noBudget)
+	if deadline, limited := r.t.Deadline(); limited {
+		o.Budget = max(1, min(o.Budget, time.Until(deadline)-margin))
 	}
-	s.finish(failure)
-}
-
-// withinBudget is [searching.sweep] for the budget of a plan.
-func (s *searching) withinBudget(plan *Plan) message {
-	ctx, cancel := s.until(plan.Budget)
+	o.RulesBudget = o.Budget
+	if r.choice.repeats {
+		o.Parallel = 1
+	}
+	if subtests.Command() != "" {
+		o.Out = progressWriter{}
+	}
+	ctx, cancel := before(r.t, searchMargin, 0)
 	defer cancel()
-	return s.sweep(ctx, plan, wanted{Report: true})
-}
-
-// sweep tries the seeds of a plan until one fails, and returns its message. Each core has a simulator, since a bubble
-// does not profit from a second core.
-func (s *searching) sweep(ctx context.Context, plan *Plan, want wanted) (failure message) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	simulators := min(runtime.GOMAXPROCS(0), plan.Seeds)
-	var all sync.WaitGroup
-	var failed sync.Once
-	for i := range simulators {
-		all.Go(func() {
-			last := s.run(ctx, share{
-				Call: s.call, Seed: plan.textOf(uint64(1 + i)), Step: uint64(simulators),
-				Runs: (plan.Seeds-1-i)/simulators + 1, Each: 1, wanted: want,
-			}, s.count)
-			if last.Failure != "" {
-				failed.Do(func() { failure = last })
+	if r.plan.Expect != "" {
+		o.By = []string{r.plan.Expect}
+		o.Shrink = 0
+		o.Progress = func(_, failures int) {
+			if failures > 0 {
 				cancel()
 			}
-		})
+		}
 	}
-	all.Wait()
-	return failure
+	result, err := run(ctx, r, o)
+	if err != nil {
+		t.Fatalf("simulation: %v", err)
+	}
+	r.completeFailures(result)
+	return result
 }
 
-// count counts a seed.
-func (s *searching) count(m message) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !m.Done {
-		s.unfinished = append(s.unfinished, m.Seed)
-		return
-	}
-	s.virtual += m.Virtual
-	test := cmp.Or(m.Test, &tally.Test{Outcome: tally.Failed})
-	isFirst := s.tally.Count(test.Outcome) == 0
-	switch test.Outcome {
-	case tally.Passed:
-		if isFirst {
-			s.passed = m
-		}
-		if isFirst || len(m.Unchecked) < len(s.unchecked) {
-			s.unchecked = m.Unchecked
-		}
-	case tally.Undecided:
-		if isFirst || test.Obstacle.Status != rundir.StatusValid {
-			s.undecided = m
-		}
-	}
-	s.tally.Heed(*test)
-	s.tally.Add(test.Outcome, 1)
+// searchSeeds tries some seeds of a plan.
+func (r *runner) searchSeeds(t *testing.T, o search.Options, count int) *results.Exploration {
+	t.Helper()
+	o.Tests = count
+	o.Source = func(s *subject.Subject) sources.Source { return &seeds{subject: s, choice: r.choice, left: count} }
+	return r.search(t, search.Run, o, r.plan.Budget)
 }
 
-// finish decides the test.
-func (s *searching) finish(failure message) {
-	s.t.Helper()
-	took := time.Since(s.began)
-	tried := s.describe(took)
-	verdict := s.tally.Verdict()
-	if failure.Failure == "" {
-		s.result.Verdict = verdict
+// testSeeds tries the seeds of the plan, or only the one that the environment names, and decides the test.
+func (r *runner) testSeeds() {
+	t, plan := r.t, r.plan
+	t.Helper()
+	count := plan.Seeds
+	if r.choice.repeats {
+		count = tries
+	}
+	o := search.Options{Plan: r.usual, Shrink: r.shrinkBudget, Interim: r.announceFailure()}
+	result := r.searchSeeds(t, o, count)
+	// An expected bug may need a fault that only drawn tests have. These cannot fail a test that would pass without them.
+	if plan.Expect != "" && len(result.Failures) == 0 && !r.choice.draws && plan.given.canExplore() {
+		r.choice.draws = true
+		if drawn := r.searchSeeds(t, o, count); len(drawn.Failures) > 0 {
+			result = drawn
+		}
+	}
+	r.publish(result)
+
+	tried := describeSeeds(result, count)
+	if r.choice.repeats {
+		tried = words.Plural(result.Tests, "run") + " of this seed"
 	}
 	switch {
-	case s.plan.Expect != "" && failure.Checker == s.plan.Expect:
-		s.t.Logf("as expected:\n%s", failure.Failure)
-	case s.plan.Expect != "" && failure.Failure == "":
-		s.t.Fatalf("%s found no violation, but was expected to (%s)", s.plan.Expect, tried)
-	case failure.Failure != "":
-		s.t.Fatalf("%s\n(%s)", s.explain(failure), tried)
-	case s.tally.Tests() == 0:
-		s.t.Fatalf("no seed was completed within %s: raise -timeout or Budget (%s)", took.Round(time.Second), tried)
-	case verdict.Status != rundir.StatusValid:
-		s.t.Fatalf("%s (%s)", verdict.Reason, tried)
+	case len(result.Failures) > 0 && plan.Expect != "" && !r.choice.repeats:
+		t.Logf("as expected:\n%s", describeFailure(result.Failures[0]))
+	case len(result.Failures) > 0:
+		t.Fatalf("%s\n(%s)", describeFailure(result.Failures[0]), tried)
+	case plan.Expect != "" && !r.choice.repeats:
+		t.Fatalf("%s found no violation, but was expected to (%s)%s", plan.Expect, tried, describeUndecided(result))
+	case result.Tests == 0:
+		t.Fatalf("no seed was completed within %s: raise -timeout or Budget (%s)", result.Spent.Round(time.Second), tried)
+	case r.choice.repeats && result.Failed == 0 && result.Obstacle.Reason == "":
+		// A small test has too few operations for the verdict valid.
+		tried = "no violation in " + tried
+	case result.Status != int(rundir.StatusValid):
+		t.Fatalf("%s (%s)%s", result.Headline, tried, describeUndecided(result))
 	}
-	s.t.Log(tried)
-	for _, warning := range s.tally.Warnings() {
-		s.t.Log("warning: " + warning)
+	t.Log(tried)
+	logRemarks(t, result)
+}
+
+// announceFailure returns a function that prints the first failure at once if shrinking follows, because the log of a
+// test is lost if something ends its process.
+func (r *runner) announceFailure() func(*results.Exploration) {
+	if r.shrinkBudget == 0 || r.plan.Expect != "" {
+		return nil
 	}
-	for _, caveat := range s.tally.Caveats() {
-		s.t.Log(caveat)
-	}
-	if s.unchecked != "" && failure.Failure == "" {
-		s.t.Log(s.unchecked)
+	var once sync.Once
+	return func(so *results.Exploration) {
+		for _, f := range so.Failures {
+			once.Do(func() {
+				fmt.Fprintf(os.Stderr, "%s: a seed has failed, and is now made smaller; to repeat it: %s\n", r.t.Name(), f.Command)
+			})
+		}
 	}
 }
 
-// describe says what was tried, and which seeds have no result.
-func (s *searching) describe(took time.Duration) string {
-	tests := s.tally.Tests()
-	text := fmt.Sprintf("%d of %d seeds, %s of virtual time in %s, %.0f times as fast", tests, max(s.plan.Seeds, tests),
-		s.virtual.Round(time.Second), took.Round(time.Second/10), s.virtual.Seconds()/took.Seconds())
-	if len(s.unfinished) > 0 {
-		text += fmt.Sprintf("; unfinished when the time ended, and not judged: seeds %d", s.unfinished)
+// publish tells checker lab about a search, if that command has started the test. It does not if the plan expects a
+// failure, because the result would then be misread.
+func (r *runner) publish(result *results.Exploration) {
+	if subtests.Command() == "" || r.plan.Expect != "" {
+		return
 	}
-	if undecided := s.tally.Count(tally.Undecided); undecided > 0 {
-		text += fmt.Sprintf("; %d undecided: seed %d: %s", undecided, s.undecided.Seed, s.undecided.Why)
+	err := publish.SearchPage(result)
+	if err = errors.Join(err, subtests.Write(os.Stdout, subtests.Result{Search: result.Dir})); err != nil {
+		r.t.Errorf("print the result: %v", err)
 	}
-	return text
+}
+
+// progressWriter passes the progress of a search to checker lab.
+type progressWriter struct{}
+
+func (progressWriter) Write(text []byte) (int, error) {
+	return len(text), subtests.Write(os.Stdout, subtests.Result{Progress: string(text)})
 }

@@ -72,11 +72,11 @@ func TestASystemThatWaitsForAnIsolatedNodeIsInvalid(t *testing.T) {
 	}{{openPatient, 10 * second, checkers.Invalid}, {openPatient, -1, checkers.Valid}, {open(""), 10 * second, checkers.Valid}} {
 		plan, err := Plan{
 			TimeLimit: 20 * second, ServeWithin: c.within, Schedule: &schedule.Schedule{Steps: []schedule.Step{isolated}},
-		}.withDefaults()
+		}.forTest()
 		if err != nil {
 			t.Fatal(err)
 		}
-		v := play(t, &plan, 1, c.start).judge(t.Context(), &plan)
+		v := decide(t, &plan, play(t, &plan, 1, c.start))
 		if v.Verdict != c.want || c.want == checkers.Invalid && v.Checker != "quorum-serves" {
 			t.Errorf("within %s: %s", c.within, v)
 		}

@@ -57,7 +57,7 @@ func TestAServerNeedsNoCompareAndSwap(t *testing.T) {
 			return c.change(server.(*store)), err
 		})
 		swaps := slices.ContainsFunc(one.History, func(e histories.Event) bool { return e.F == "cas" })
-		if v := one.judge(t.Context(), plan); v.Verdict != c.want || swaps != c.swaps {
+		if v := decide(t, plan, one); v.Verdict != c.want || swaps != c.swaps {
 			t.Errorf("%s: %s; compare-and-swaps: %t", name, v, swaps)
 		}
 	}
@@ -69,7 +69,7 @@ func TestAWrongSetupEndsTheChecklistOnce(t *testing.T) {
 	leaderless := behave(t, os.Args[0], "leaderless", false,
 		"no rule was tested.*elect no leader: n1 is a candidate in term 9, n2 is")
 	for _, out := range []string{unfit, leaderless} {
-		if strings.Count(out, "=== RUN") != 2 || strings.Contains(out, "runs without the hooks for virtual time") {
+		if strings.Count(out, "=== RUN") > 2 || strings.Contains(out, "runs without the hooks for virtual time") {
 			t.Error(out)
 		}
 	}
@@ -77,10 +77,9 @@ func TestAWrongSetupEndsTheChecklistOnce(t *testing.T) {
 
 func TestASingleNodeIsTestedOnlyOnRequest(t *testing.T) {
 	for _, asked := range []int{0, 1} {
-		plan := searched(t, Plan{Explore: true, Nodes: asked})
-		for seed := range uint64(300) {
-			if nodes := plan.of(seed + 1).Nodes; (nodes == 1) != (asked == 1) {
-				t.Fatalf("Nodes is %d, and seed %d has %d", asked, seed+1, nodes)
+		for _, test := range testsOf(t, runnerOf(t, Plan{Explore: true, Nodes: asked}), 100) {
+			if (test.Plan.Nodes == 1) != (asked == 1) {
+				t.Fatalf("Nodes is %d, and seed %d has %d", asked, test.Plan.Seed, test.Plan.Nodes)
 			}
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -29,7 +30,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers the faults
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -82,16 +82,12 @@ type Plan struct {
 	// it, they are tried again with Explore, for another Budget.
 	Expect string
 
-	given     *Plan                 // as the user passed it to Test, without defaults
-	idle      time.Duration         // the longest pause of the clients
-	reduced   bool                  // it is a smaller test of a plan
-	version   string                // of the Capsize that has printed the smaller test; empty: it is not known
-	checklist *ruleResults          // of Rules
-	planned   func([]schedule.Step) // if not nil, gets the faults of each seed before they begin
-
-	registers   *register.Options // of Workload; nil if the user has chosen that
-	checksSetup bool              // it is the test without faults that precedes the rules
-	onlyStart   bool              // a seed ends when its nodes have started
+	// given is the plan as the user has passed it to Test, without defaults.
+	given *Plan
+	// idle is the longest pause of the clients.
+	idle time.Duration
+	// registers has the options of Workload, or is nil if the user has chosen that.
+	registers *register.Options
 }
 
 // Server is a running node of the system under test.
@@ -118,14 +114,6 @@ type Transferer interface {
 	TransferTo(node string) error
 }
 
-// minOK returns how many operations must succeed, or the seed has tested nothing. A script may need only one.
-func (p *Plan) minOK() int {
-	if p.Rules {
-		return 1
-	}
-	return 10
-}
-
 // forTest returns the plan that [Test] searches.
 func (p Plan) forTest() (Plan, error) {
 	p.given = new(p)
@@ -136,7 +124,16 @@ func (p Plan) forTest() (Plan, error) {
 	if p.Explore && !p.canExplore() {
 		return p, errors.New(`with Explore each seed draws its faults: want no Schedule, no NemesisInterval and not "none"`)
 	}
+	if p.Schedule != nil && p.Schedule.Script != nil {
+		const allowed = "steps, because Plan.Rules chooses the scripts"
+		return p, &schedule.Error{Key: "script", Value: p.Schedule.Script.Rule, Allowed: allowed}
+	}
 	return p.withDefaults()
+}
+
+// canExplore reports whether a plan leaves it open when faults happen.
+func (p *Plan) canExplore() bool {
+	return p.Schedule == nil && p.NemesisInterval == 0 && !slices.Equal(p.Nemesis, []string{"none"})
 }
 
 func (p Plan) withDefaults() (Plan, error) {
@@ -163,56 +160,18 @@ func (p *Plan) validate() error {
 		return fmt.Errorf("%d nodes, %d seeds, %d clients, %g operations per second for %s: want more than 0 of each",
 			p.Nodes, p.Seeds, p.Concurrency, p.Rate, p.TimeLimit)
 	}
-	if script := p.schedule(1).Script; script != nil {
-		return &schedule.Error{Key: "script", Value: script.Rule, Allowed: "steps, because Plan.Rules chooses the scripts"}
-	}
-	return p.schedule(1).Validate(p.nodeNames(), p.TimeLimit)
+	return p.faults().Validate(p.nodeNames(), p.TimeLimit)
 }
 
-// schedule returns the faults of a seed; random parts are not expanded.
-func (p *Plan) schedule(seed uint64) schedule.Schedule {
-	s := schedule.Schedule{}
+// faults returns the faults that the plan asks for, whose random parts are not expanded.
+func (p *Plan) faults() schedule.Schedule {
 	switch {
 	case p.Schedule != nil:
-		s = *p.Schedule
-	case !slices.Equal(p.Nemesis, []string{"none"}):
-		s.Random = []schedule.RandomSteps{{From: p.Nemesis, Interval: p.NemesisInterval}}
+		return *p.Schedule
+	case slices.Equal(p.Nemesis, []string{"none"}):
+		return schedule.Schedule{}
 	}
-	s.Seed = cmp.Or(s.Seed, seed)
-	return s
-}
-
-// expanded returns the faults of a seed for a cluster.
-func (p *Plan) expanded(seed uint64, cluster faults.Cluster, leaderless bool) schedule.Schedule {
-	c := schedule.Circumstances{
-		Nodes: cluster.Nodes, TimeLimit: p.TimeLimit, Leaderless: leaderless,
-		Works: func(fault schedule.Fault, params schedule.Params) bool {
-			return cluster.Supports(fault.About().Name, params)
-		},
-	}
-	if p.draws() && !p.reduced {
-		return p.drawFaults(seed, c)
-	}
-	return p.schedule(seed).Expand(c)
-}
-
-// injects reports whether the plan has no random faults, or the cluster supports one of them.
-func (p *Plan) injects(cluster faults.Cluster) bool {
-	random := p.schedule(1).Random
-	for _, part := range random {
-		for _, group := range part.From {
-			for _, name := range schedule.FaultsIn(group) {
-				fault, _ := schedule.Named(name)
-				about := fault.About()
-				if slices.ContainsFunc(about.Cards, func(c schedule.StepTemplate) bool {
-					return cluster.Supports(name, about.WithDefaults(c.Params))
-				}) {
-					return true
-				}
-			}
-		}
-	}
-	return len(random) == 0
+	return schedule.Schedule{Random: []schedule.RandomSteps{{From: p.Nemesis, Interval: p.NemesisInterval}}}
 }
 
 func (p *Plan) nodeNames() []string { return plans.NodeNames(p.Nodes) }
@@ -225,8 +184,8 @@ func (p *Plan) nodeNames() []string { return plans.NodeNames(p.Nodes) }
 // order of goroutines, so it always gives the same history. If the build is not possible, Test says so and continues
 // without them.
 //
-// A failed seed is repeated in a new process, and then made smaller: fewer and shorter faults, fewer clients and
-// operations, as long as the same check fails. The failure has the explanation, the path of the report, and commands
+// A failed seed is made smaller: fewer and shorter faults, fewer clients and operations, as long as the same check
+// fails. It is then repeated in a new process. The failure has the explanation, the path of the report, and commands
 // that repeat the smallest test, also under Delve. The test must not be parallel to others.
 func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	t.Helper()
@@ -234,11 +193,22 @@ func Test(t *testing.T, plan Plan, start func(n *Node) (Server, error)) {
 	if err != nil {
 		t.Fatalf("simulation: %v", err)
 	}
-	if plan.Rules {
-		testRules(t, &plan, start)
+	call := callOf(t)
+	if served := os.Getenv(simulatorVariable); served != "" {
+		if served == call {
+			simulate(t, &plan, start)
+		}
 		return
 	}
-	search(t, &plan, start)
+	r, err := newRunner(t, call, &plan, start)
+	if err != nil {
+		t.Fatalf("simulation: %v", err)
+	}
+	if plan.Rules {
+		r.testRules()
+	} else {
+		r.testSeeds()
+	}
 }
 
 // Environment variables of a test.
@@ -247,7 +217,7 @@ const (
 	shrinkVariable  = "CAPSIZE_SHRINK"  // the real time for making a failed seed smaller
 	overlayVariable = "CAPSIZE_OVERLAY" // never: do not build the test again with the hooks
 
-	// simulatorVariable is set for the processes of a search. It has their share.
+	// simulatorVariable is set for the processes of a search. It names the call of Test that they serve.
 	simulatorVariable = "CAPSIZE_SIMULATION_WORKER"
 	// filesVariable has the directory for the files of nodes, which a search removes after it has ended its processes.
 	filesVariable = "CAPSIZE_SIMULATION_FILES"

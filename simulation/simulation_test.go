@@ -22,6 +22,10 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/wal"
 )
@@ -126,11 +130,60 @@ func (s *store) Close() error {
 // brief is a plan with the faults that the store survives.
 func brief(t *testing.T, steps ...schedule.Step) *Plan {
 	t.Helper()
-	plan, err := Plan{TimeLimit: 10 * time.Second, Schedule: &schedule.Schedule{Steps: steps}}.withDefaults()
+	plan, err := Plan{TimeLimit: 10 * time.Second, Schedule: &schedule.Schedule{Steps: steps}}.forTest()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return &plan
+}
+
+// decision is the verdict of a seed, with the result that decides it. The verdict is empty if the seed cannot run.
+type decision struct {
+	Verdict      checkers.Verdict
+	Checker, Why string
+}
+
+func (d decision) String() string { return fmt.Sprintf("%s: %s: %s", d.Verdict, d.Checker, d.Why) }
+
+func decide(t *testing.T, plan *Plan, played *outcome) decision {
+	j := plan.judge(t.Context(), played.record(""))
+	d := decision{Verdict: checkers.Verdict(j.Verdict), Why: j.Headline}
+	if j.Status == rundir.StatusFailed {
+		d.Verdict = ""
+	} else if deciding := evidence.Deciding(j.Verdict, j.Results); deciding != nil {
+		d.Checker = deciding.Checker
+		d.Why = deciding.Summary
+	}
+	return d
+}
+
+// runnerOf returns the runner of a plan, which runs the correct store in this process.
+func runnerOf(t *testing.T, given Plan) *runner {
+	t.Helper()
+	plan, err := given.forTest()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := &runner{t: t, plan: &plan, start: open(""), usual: plan.forSearch(t.Name()), runsHere: true}
+	r.usual.Runs = t.TempDir()
+	r.choice = choice{first: 1, draws: plan.Explore}
+	r.described = plan.describe(t.Name(), findAbilities(t, plan, r.start).abilities)
+	return r
+}
+
+// testsOf returns the first tests of a runner.
+func testsOf(t *testing.T, r *runner, count int) (tests []trial.Test) {
+	t.Helper()
+	of := &subject.Subject{Runner: r, Plan: r.usual, Set: r.usual.Given(), Described: r.described}
+	source := &seeds{subject: of, choice: r.choice, left: count}
+	for range count {
+		test, err := source.Next()
+		if err != nil {
+			t.Fatal(err)
+		}
+		tests = append(tests, *test)
+	}
+	return tests
 }
 
 const second = time.Second
@@ -147,7 +200,7 @@ var (
 func TestACorrectSystemIsValidUnderFaults(t *testing.T) {
 	plan := brief(t, power, kill, pause, split)
 	one := play(t, plan, 1, open(""))
-	if v := one.judge(t.Context(), plan); v.Verdict != checkers.Valid {
+	if v := decide(t, plan, one); v.Verdict != checkers.Valid {
 		t.Error(v)
 	}
 	effective := 0
@@ -156,8 +209,8 @@ func TestACorrectSystemIsValidUnderFaults(t *testing.T) {
 			effective++
 		}
 	}
-	if effective != 4 || one.Remain != "" {
-		t.Errorf("%d faults took effect, want 4; goroutines that remain: %s", effective, one.Remain)
+	if effective != 4 || one.Goroutines != "" {
+		t.Errorf("%d faults took effect, want 4; goroutines that remain: %s", effective, one.Goroutines)
 	}
 }
 
@@ -170,7 +223,7 @@ func TestEachBugIsDetected(t *testing.T) {
 		"nodes do not stop":                   "stops",
 	} {
 		plan := brief(t, power)
-		v := play(t, plan, 1, open(bug)).judge(t.Context(), plan)
+		v := decide(t, plan, play(t, plan, 1, open(bug)))
 		if v.Verdict != checkers.Invalid || v.Checker != want {
 			t.Errorf("%s: %s", bug, v)
 		}
@@ -179,13 +232,9 @@ func TestEachBugIsDetected(t *testing.T) {
 
 func TestFaultsThatDoNotExistInVirtualTimeAreRejected(t *testing.T) {
 	for group, want := range map[string]bool{"transfer": false, "freeze": false, "clock": true, "all": true} {
-		plan, err := Plan{TimeLimit: 10 * second, Nemesis: []string{group}}.withDefaults()
-		if err != nil {
-			t.Fatal(err)
-		}
-		one := play(t, &plan, 1, open(""))
-		if v := one.judge(t.Context(), &plan); (v.Verdict != "") != want {
-			t.Errorf("%s: %s", group, v)
+		r := runnerOf(t, Plan{Nemesis: []string{group}})
+		if hasFaults(r.described) != want {
+			t.Errorf("%s: want %t", group, want)
 		}
 	}
 }
@@ -206,7 +255,7 @@ func TestEntriesOfTwoNodesAreCompared(t *testing.T) {
 			c.report(n)
 			return open("")(n)
 		})
-		if v := one.judge(t.Context(), plan); v.Verdict != c.want || !strings.Contains(v.Why, c.says) {
+		if v := decide(t, plan, one); v.Verdict != c.want || !strings.Contains(v.Why, c.says) {
 			t.Errorf("%s: %s", name, v)
 		}
 	}
@@ -230,7 +279,7 @@ func TestAFaultBeginsAtALineOfALog(t *testing.T) {
 		}
 		return server, err
 	})
-	if v := one.judge(t.Context(), plan); v.Verdict != checkers.Valid || held != 2*second {
+	if v := decide(t, plan, one); v.Verdict != checkers.Valid || held != 2*second {
 		t.Errorf("%s; the line was held for %s, want 2 s", v, held)
 	}
 }
@@ -410,7 +459,7 @@ func TestSearch(t *testing.T) {
 
 // TestUnsynced fails on purpose, so it runs only if the pattern is its name.
 func TestUnsynced(t *testing.T) {
-	if flag.Lookup("test.run").Value.String() != pattern(t) {
+	if flag.Lookup("test.run").Value.String() != pattern(t.Name()) {
 		t.Skip("another test runs this one")
 	}
 	Test(t, Plan{Explore: true, Seeds: 4, TimeLimit: 10 * second, Nemesis: []string{"power-failure"}}, open("writes are not synced"))
@@ -467,8 +516,8 @@ func TestAFailureNamesItsSeed(t *testing.T) {
 	const repeat = `repeat: CAPSIZE_SEED=[1-4] go test -run '\^TestSearch\$'`
 	for bug, c := range map[string]struct{ seed, want string }{
 		"followers answer": {"", `(?s)INVALID: linearizability: .*report: \S+report.html\n.*` + repeat},
-		"a node panics":    {"", `(?s)seed [1-4] ended the process: exit status 2\n.*index out of range.*` + repeat},
-		"every node leads": {"2", `(?s)try 1: INVALID: one-leader-a-term: .*repeat: CAPSIZE_SEED=2 `},
+		"a node panics":    {"", `(?s)INVALID: process: a node ended the process: exit status 2\n.*index out of range.*` + repeat},
+		"every node leads": {"2", `(?s)INVALID: one-leader-a-term: .*repeat: CAPSIZE_SEED=2 `},
 		"":                 {"x", `CAPSIZE_SEED=x: want a seed`},
 	} {
 		out := runSearch(t, bug, shrinkVariable+"=0", seedVariable+"="+c.seed)
@@ -486,7 +535,7 @@ func TestAnExpectedViolationLetsTheTestPass(t *testing.T) {
 		says    string
 	}{
 		"followers answer": {"linearizability", true, "INVALID: linearizability"},
-		"every node leads": {"linearizability", false, "INVALID: one-leader-a-term"},
+		"every node leads": {"linearizability", false, "linearizability found no violation"},
 		"none":             {"linearizability", false, "linearizability found no violation, but was expected to"},
 	} {
 		command := exec.Command(os.Args[0], "-test.v", "-test.run=^TestSearch$")
@@ -512,11 +561,11 @@ func TestAFailedSeedIsMadeSmaller(t *testing.T) {
 		if found == nil {
 			t.Fatalf("%s: no smaller test: %s", bug, out)
 		}
-		plan, seed, err := brief(t).at(found[1])
-		if err != nil || seed == 0 {
+		chosen, err := brief(t).choiceOf(found[1])
+		if err != nil {
 			t.Fatal(err)
 		}
-		if len(plan.Schedule.Steps) != c.faults || plan.TimeLimit.Seconds()*plan.Rate > 20 || plan.Concurrency > 2 {
+		if w := chosen.written; len(w.Faults) != c.faults || w.Time.Seconds()*w.Rate > 20 || w.Clients > 2 {
 			t.Errorf("%s: %s", bug, out)
 		}
 		if again := runSearch(t, bug, seedVariable+"="+found[1]); !strings.Contains(again, c.want) {
@@ -531,7 +580,12 @@ func TestAValueThatIsNoSeedIsRejected(t *testing.T) {
 		"{seed: 1, nodes: 3, clients: 0, rate: 1, time: 1s}":                                                            "0 clients",
 		"{seed: 1, nodes: 3, clients: 1, rate: 1, time: 1s, faults: [{at: 0s, duration: 1s, fault: kill, target: n4}]}": "n4",
 	} {
-		if _, _, err := brief(t).at(text); err == nil || !strings.Contains(err.Error(), want) {
+		r := runnerOf(t, Plan{})
+		var err error
+		if r.choice, err = r.plan.choiceOf(text); err == nil {
+			err = r.Validate(r.choice.written.test(trial.Test{Plan: r.usual}))
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)
 		}
 	}

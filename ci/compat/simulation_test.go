@@ -63,7 +63,7 @@ func runZeroPlan(t *testing.T, seed string) (values []string, output string) {
 		zeroPlanVariable + "=1", "TMPDIR=" + dir, "CAPSIZE_SEED=" + seed, "CAPSIZE_SHRINK=0", "CAPSIZE_OVERLAY=0", "GOMAXPROCS=1",
 	}
 	out, _ := command.CombinedOutput() // it fails
-	plans, _ := filepath.Glob(filepath.Join(dir, "*", "*", "*", "plan.yaml"))
+	plans, _ := filepath.Glob(filepath.Join(dir, "*", "*", "*", "*", "*", "plan.yaml"))
 	if len(plans) == 0 {
 		t.Fatalf("no plan was saved:\n%s", out)
 	}

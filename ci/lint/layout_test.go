@@ -42,9 +42,10 @@ var mayImport = map[string][]string{
 	"search/tally":     {"results", "run/aside", "run/recurrence", "run/rundir", "checkers"},
 
 	"harness": {"lockstep", "deploy", "virtual", "search/explore", "search/trial", "foreign", "plans", "run", "script", "raftnode/kv", "reports", "results", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	// A search reaches systems and clusters only through a trial.Runner.
-	"search": {"plans", "run", "script", "reports", "results", "checkers", "nemesis/schedule", "clusters", "histories"},
-	"plans":  {"run/load", "run/plankey", "run/rundir", "nemesis/schedule"},
+	// A search runs its tests only through a trial.Runner.
+	"search":         {"plans", "run", "script", "reports", "results", "checkers", "nemesis/schedule", "systems", "clusters", "histories"},
+	"search/sources": {"plans", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "results", "nemesis/schedule", "histories"},
+	"plans":          {"run/load", "run/plankey", "run/rundir", "nemesis/schedule"},
 
 	"deploy":            {"plans", "run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"deploy/build":      {"systems", "clusters"},

@@ -19,7 +19,7 @@ func Calibrate(ctx context.Context, runner trial.Runner, o Options) (results.Cal
 	}
 	defer func() { _ = os.RemoveAll(scratch) }() // The measurements are valid even if files remain.
 	o.Plan.Runs = scratch
-	result, err := runRules(ctx, runner, o, []rules.Rule{})
+	result, err := RunRules(ctx, runner, o, []rules.Rule{})
 	if err != nil {
 		return results.Calibration{}, err
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// ReadChanges returns the changes in the program of a search. The result is nil in real time, which records no coverage,
-// and for a program whose source is not in a directory of this machine.
+// ReadChanges returns the changes in the program of a search. The result is nil in real time, which records no
+// coverage, and for a program whose source is not in a directory of this machine.
 func ReadChanges(ctx context.Context, described trial.Description, o Options) (*changes.Set, error) {
 	if o.Plan.Cluster != plans.Virtual {
 		return nil, nil

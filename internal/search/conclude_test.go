@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/tally"
+	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 )
 
 func TestASearchOfAWorkingCopyThatHasLostACheckIsNotValid(t *testing.T) {
@@ -32,6 +33,7 @@ func TestASearchOfAWorkingCopyThatHasLostACheckIsNotValid(t *testing.T) {
 			plan := plans.Default()
 			plan.RequireComplete = c.requireComplete
 			s := calibrated(t, plan)
+			s.subject.Described.Judges = libraries.Judges
 			s.options.Near = c.isVariant
 			if !c.isRelease {
 				s.subject.Described.WorkingCopy = new(workcopy.State)

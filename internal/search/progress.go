@@ -53,7 +53,7 @@ func (l *ledger) progressLine() string {
 	if l.subject.Left() < 0 {
 		return line + "waiting for the last tests"
 	}
-	if l.result.Calibration == nil && l.hasCalibration {
+	if l.result.Calibration == nil && l.hasCalibration && !l.subject.HasStatedTimes() {
 		return line + "calibrating"
 	}
 	counts := []string{words.Plural(l.tally.Tests(), "test"), words.Plural(l.coverage.FaultCount(), "fault")}

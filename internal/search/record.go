@@ -124,6 +124,8 @@ func (l *ledger) measure(o *trial.Outcome, seen observation) {
 	}
 	if simulated := o.Facts.Program; simulated != nil {
 		l.result.Virtual += simulated.Virtual
+	} else if o.Facts.GoTest != nil {
+		l.result.Virtual += seen.length
 	}
 	l.coverage.add(o, seen, time.Since(l.subject.Started))
 	if l.subject.Left() > 0 {

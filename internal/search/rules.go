@@ -36,7 +36,7 @@ func Rules(ctx context.Context, runner trial.Runner, o Options, names []string) 
 		return nil, err
 	}
 	o.namedRules = names
-	return runRules(ctx, runner, o, selected)
+	return RunRules(ctx, runner, o, selected)
 }
 
 // CheckRuleNames returns the [plans.UsageError] that [Rules] would return for some names, or nil.
@@ -45,9 +45,11 @@ func CheckRuleNames(names []string) error {
 	return err
 }
 
-// runRules runs the calibration and the scripts of some rules. The list may be empty, but not nil, because nil
-// stands for a search with drawn tests.
-func runRules(ctx context.Context, runner trial.Runner, o Options, selected []rules.Rule) (*results.Exploration, error) {
+// RunRules is like [Rules], but does not demand that each of the rules is reached. The list may be empty, but not nil,
+// because nil stands for a search with drawn tests.
+func RunRules(
+	ctx context.Context, runner trial.Runner, o Options, selected []rules.Rule,
+) (*results.Exploration, error) {
 	o.Budget = cmp.Or(o.RulesBudget, noBudget)
 	o.Collect = true
 	o.onlyRules = selected

@@ -35,6 +35,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/changes"
+	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
 	"github.com/capsize-raft/capsize/internal/search/sources/repetitions"
@@ -88,6 +89,9 @@ type Options struct {
 	Near bool
 	// NewSeedsOnly gives each of these variants a new seed, so that they measure how often a failure occurs.
 	NewSeedsOnly bool
+
+	// Source replaces the calibration and all other sources, unless it is nil. The search ends when it has no test.
+	Source func(*subject.Subject) sources.Source
 
 	// Shard, from 1, selects one of Shards disjoint sequences of tests of the same seed. Zero means that the search is
 	// not divided.
@@ -165,8 +169,10 @@ func runOnce(ctx context.Context, runner trial.Runner, o Options) (*results.Expl
 	const gcPercent = 400
 	before := debug.SetGCPercent(gcPercent)
 	defer debug.SetGCPercent(before)
-	stopMeasuring := s.runner.lateness.Start()
-	defer stopMeasuring()
+	if s.subject.Timing.WallClock {
+		stopMeasuring := s.runner.lateness.Start()
+		defer stopMeasuring()
+	}
 	stopProgress := s.ledger.showProgress()
 	// An open bug is settled with ctx, which outlasts the budget, because the verdict depends on the answer.
 	s.runner.settleOpenBug = func(o *trial.Outcome) { s.release.settleOpenBug(ctx, o) }
@@ -205,21 +211,22 @@ func (s *search) runTests(ctx context.Context) error {
 	s.runner.stopped = searching.Done()
 	budget, expire := context.WithCancel(searching)
 	defer expire()
-	if s.options.Near {
-		source, err := variants.New(s.subject)
-		if err != nil {
-			return err
-		}
-		source.NewSeedsOnly = s.options.NewSeedsOnly
-		source.BeginsUnchanged = s.options.After != nil && !s.options.NewSeedsOnly
-		// A night passes this symptom when it repeats a cluster that did not start.
-		source.TestsStart = s.options.After.HasReported(results.Failure{Kind: recurrence.NoStart})
+	only, err := s.onlySource()
+	if err != nil {
+		return err
+	}
+	if only != nil {
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
-		only := phase{continues: s.driver.isWanted, main: []turn{{source: source, isDue: always}}}
-		return s.driver.run(searching, budget, only)
+		return s.driver.run(searching, budget, phase{
+			continues: s.driver.isWanted, main: []turn{{source: only, isDue: always}},
+		})
 	}
 
-	err := s.calibrateBesideRules(budget)
+	if s.subject.HasStatedTimes() {
+		s.driver.rules.EndCalibration(s.subject.RunsAllRules(), true)
+	} else {
+		err = s.calibrateBesideRules(budget)
+	}
 	// The timer is set only now, because the first test of the calibration may outlast the budget.
 	timer := time.AfterFunc(s.subject.Left(), expire)
 	defer timer.Stop()
@@ -244,6 +251,25 @@ func (s *search) runTests(ctx context.Context) error {
 	s.ledger.mu.Unlock()
 	testErr := s.driver.run(ctx, budget, phases...)
 	return cmp.Or(err, testErr)
+}
+
+// onlySource returns the source that replaces the calibration and all others, or nil if the options name none.
+func (s *search) onlySource() (sources.Source, error) {
+	if s.options.Source != nil {
+		return s.options.Source(s.subject), nil
+	}
+	if !s.options.Near {
+		return nil, nil
+	}
+	source, err := variants.New(s.subject)
+	if err != nil {
+		return nil, err
+	}
+	source.NewSeedsOnly = s.options.NewSeedsOnly
+	source.BeginsUnchanged = s.options.After != nil && !s.options.NewSeedsOnly
+	// A night passes this symptom when it repeats a cluster that did not start.
+	source.TestsStart = s.options.After.HasReported(results.Failure{Kind: recurrence.NoStart})
+	return source, nil
 }
 
 // finish concludes and saves a search. ended is the error that has ended its tests, or nil.

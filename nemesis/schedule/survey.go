@@ -96,6 +96,9 @@ func (s Survey) find(node, name string) faultspec.Ability {
 	if whole, isPart := partOf[name]; isPart {
 		return s.find(node, whole)
 	}
+	if at := slices.IndexFunc(s[node], faultspec.Ability.IsAnyOther); at >= 0 {
+		return s[node][at]
+	}
 	if node == faultspec.VirtualNode {
 		return faultspec.Ability{Name: name, Why: notSimulated, Lack: faultspec.ClusterLacks}
 	}

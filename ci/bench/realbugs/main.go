@@ -39,7 +39,8 @@ func main() {
 		plan := withoutTest(bug.Plan)
 		plan.Seed = *seed
 		plan.Runs = *runs
-		result, err := search.Run(ctx, harness.Runner{}, search.Options{Plan: plan, Budget: *budget, By: bug.By, Counts: bug.HasSigns})
+		options := search.Options{Plan: plan, Budget: *budget, By: bug.By, Counts: bug.HasSigns}
+		result, err := search.Run(ctx, harness.Runner{}, options)
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			log.Fatalf("%s: %v", bug.Name, err)
 		}

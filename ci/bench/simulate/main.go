@@ -67,7 +67,8 @@ func measure(path string, budget time.Duration) (speed float64, err error) {
 	if err := harness.Validate(&plan); err != nil {
 		return 0, err
 	}
-	r, err := search.Run(context.Background(), harness.Runner{}, search.Options{Plan: plan, Budget: budget, Parallel: 1, Collect: true})
+	options := search.Options{Plan: plan, Budget: budget, Parallel: 1, Collect: true}
+	r, err := search.Run(context.Background(), harness.Runner{}, options)
 	if err != nil {
 		return 0, err
 	}

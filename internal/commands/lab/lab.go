@@ -1,5 +1,5 @@
 // Package lab tests the Raft in a tree of MIT's course 6.5840 for checker lab. It adds one test to the package of that
-// Raft, compiles it once with the hooks for virtual time, and sums up what go test has found as a search does.
+// Raft, compiles it once with the hooks for virtual time, and shows what the searches of go test have found.
 //
 // The course's go.mod stays as it is, because a workspace joins its module with Capsize's. An older tree, which is no
 // module, is compiled from a copy.

@@ -9,12 +9,12 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
@@ -23,39 +23,79 @@ import (
 const (
 	// grace is how long go test may take to end after an interruption.
 	grace = 10 * time.Second
-	// progressEvery is the time between two lines of progress.
-	progressEvery = 10 * time.Second
 	// maxHeldLines bounds the output of go test that is held back. Only its end is kept.
 	maxHeldLines = 5000
 )
 
 // Test runs go test with the user's flags, which override the defaults, and prints its progress.
 //
-// It returns the sum of Capsize's tests, whose page it has written. If none of them has run, as when the flags select
-// the course's own tests, it prints the output of go test instead, and returns nil and the status of that command.
-func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) (*results.Exploration, rundir.Status, error) {
+// It returns the searches of Capsize's tests, and the worst status. If none of them has run, as when the flags select
+// the course's own tests, it prints the output of go test instead, and returns the status of that command.
+func (l *Lab) Test(ctx context.Context, flags []string, out io.Writer) ([]*results.Exploration, rundir.Status, error) {
 	command, err := l.testCommand(flags)
 	if err != nil {
 		return nil, rundir.StatusFailed, err
 	}
-	w := &watcher{out: out, isVerbose: hasFlag(flags, "v") || hasFlag(flags, "json"), sum: newSum(l)}
-	command.EachLine = w.read
-	stop := w.showProgress()
-	_, err = child.Run(ctx, command, 0)
-	stop()
-	exit, exited := errors.AsType[*exec.ExitError](err)
-	hasFailed := exited && exit.ExitCode() == 1
-	if ctx.Err() != nil {
-		return w.conclude("it was interrupted")
+	w := &watcher{out: out, isVerbose: hasFlag(flags, "v") || hasFlag(flags, "json")}
+	if !w.isVerbose {
+		fmt.Fprintln(out, "testing in virtual time; add -- -v to see the output of go test")
 	}
+	command.EachLine = w.read
+	_, err = child.Run(ctx, command, 0)
 	if w.unfit != "" {
 		return nil, rundir.StatusFailed, SourceError(l.dir + " cannot be tested: " + w.unfit)
 	}
-	if err != nil && !hasFailed {
+	exit, exited := errors.AsType[*exec.ExitError](err)
+	hasFailed := exited && exit.ExitCode() == 1
+	if err != nil && !hasFailed && ctx.Err() == nil {
 		w.release()
 		return nil, rundir.StatusFailed, fmt.Errorf("go test: %w", err)
 	}
-	return w.finish(hasFailed)
+	return l.conclude(w, hasFailed, ctx.Err() != nil)
+}
+
+// conclude returns the result of a go test that has ended.
+func (l *Lab) conclude(w *watcher, hasFailed, isInterrupted bool) ([]*results.Exploration, rundir.Status, error) {
+	searches, status, err := l.loadSearches(w.searches)
+	switch {
+	case err != nil || status != rundir.StatusValid:
+	case isInterrupted:
+		fmt.Fprintln(w.out, "UNKNOWN  The test is incomplete, because it was interrupted")
+		return nil, rundir.StatusUnknown, nil
+	case len(searches) == 0:
+		w.release()
+		if hasFailed {
+			status = rundir.StatusInvalid
+		}
+	case hasFailed:
+		w.release()
+		fmt.Fprintln(w.out, "UNKNOWN  The test is incomplete, because go test has failed for the reason above")
+		return nil, rundir.StatusUnknown, nil
+	}
+	return searches, status, err
+}
+
+// loadSearches reads the searches in some directories, adapts their advice to a student, and returns the worst status.
+func (l *Lab) loadSearches(dirs []string) (searches []*results.Exploration, worst rundir.Status, err error) {
+	for _, dir := range dirs {
+		search, err := publish.LoadSearch(dir)
+		if err != nil {
+			return nil, rundir.StatusFailed, err
+		}
+		for i, f := range search.Failures {
+			if f.Debug != "" {
+				search.Failures[i].Debug = "cd " + words.Shell(l.buildDir) + " && " + f.Debug
+			}
+		}
+		status := rundir.Status(search.Status)
+		if search.OnlyRules && status == rundir.StatusValid {
+			search.Notes = append(search.Notes,
+				"Random tests can find bugs that the rules miss: "+l.command()+" -run TestCapsizeSearch")
+		}
+		searches = append(searches, search)
+		worst = worst.Worse(status)
+	}
+	return searches, worst, nil
 }
 
 func (l *Lab) testCommand(flags []string) (child.Command, error) {
@@ -94,8 +134,8 @@ type watcher struct {
 	out       io.Writer
 	isVerbose bool
 
-	mu  sync.Mutex
-	sum *sum
+	// searches has the directories of the searches that have ended.
+	searches []string
 	// unfit says what the types of the lab lack, if a test has said so.
 	unfit string
 	// held has the lines that were not printed, because the results may say the same in fewer words.
@@ -103,48 +143,18 @@ type watcher struct {
 }
 
 func (w *watcher) read(line string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	result, isResult := subtests.Read(line)
 	switch {
 	case result.Unfit != "":
 		w.unfit = result.Unfit
+	case result.Search != "":
+		w.searches = append(w.searches, result.Search)
 	case isResult:
-		if failure := w.sum.add(result); failure != nil {
-			fmt.Fprintf(w.out, "found: %s\n", words.SafeLine(failure.Title, 200))
-		}
+		fmt.Fprint(w.out, result.Progress)
 	case w.isVerbose || strings.HasPrefix(line, "simulation: "): // Package simulation begins its warnings so.
 		fmt.Fprintln(w.out, line)
 	default:
 		w.held = append(w.held[max(0, len(w.held)-maxHeldLines):], line)
-	}
-}
-
-// showProgress prints a line at regular times until stop is called. It prints none between the lines of go test.
-func (w *watcher) showProgress() (stop func()) {
-	if w.isVerbose {
-		return func() {}
-	}
-	fmt.Fprintln(w.out, "testing in virtual time; add -- -v to see the output of go test")
-	ticker := time.NewTicker(progressEvery)
-	done := make(chan struct{})
-	var showing sync.WaitGroup
-	showing.Go(func() {
-		defer ticker.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-ticker.C:
-				w.mu.Lock()
-				fmt.Fprintln(w.out, w.sum.progress())
-				w.mu.Unlock()
-			}
-		}
-	})
-	return func() {
-		close(done)
-		showing.Wait()
 	}
 }
 
@@ -153,26 +163,4 @@ func (w *watcher) release() {
 	for _, line := range w.held {
 		fmt.Fprintln(w.out, line)
 	}
-}
-
-// finish returns the result of a go test that has ended by itself.
-func (w *watcher) finish(hasFailed bool) (*results.Exploration, rundir.Status, error) {
-	switch {
-	case w.sum.isEmpty() && hasFailed:
-		w.release()
-		return nil, rundir.StatusInvalid, nil
-	case w.sum.isEmpty():
-		w.release()
-		return nil, rundir.StatusValid, nil
-	case hasFailed && w.sum.status() == rundir.StatusValid:
-		w.release()
-		return w.conclude("go test has failed for the reason above")
-	}
-	return w.conclude("")
-}
-
-// conclude returns the sum. If the tests are incomplete, a reason says why, and the verdict is then at best unknown.
-func (w *watcher) conclude(incomplete string) (*results.Exploration, rundir.Status, error) {
-	result := w.sum.conclude(incomplete)
-	return result, rundir.Status(result.Status), save(result)
 }

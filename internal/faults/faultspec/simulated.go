@@ -35,3 +35,6 @@ var PacketShapes = []string{PacketDelay, PacketLoss, PacketDuplicate, PacketReor
 func Simulated(names ...string) []Ability {
 	return lists.Map(names, func(name string) Ability { return Ability{Name: name, How: "simulation"} })
 }
+
+// IsAnyOther reports whether an ability has no name. It then says why a node lacks all those that it does not list.
+func (a Ability) IsAnyOther() bool { return a.Name == "" }

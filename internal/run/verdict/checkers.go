@@ -2,15 +2,11 @@ package verdict
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/coverage"
 	"github.com/capsize-raft/capsize/internal/checkers/operations"
@@ -84,6 +80,7 @@ func Checkers(run *rundir.Run, o Options) []checkers.Checker {
 		&processes.Exits{NoSetup: facts.Virtual},
 		&operations.Errors{Documented: o.Documented})
 	// Inside a Go test a panic ends the test itself, so the logs cannot show one.
+	add(facts.GoTest != nil && facts.GoTest.Exit != "", endedProcess{facts.GoTest})
 	add(facts.GoTest == nil, &processes.Logs{Pattern: o.LogPattern, Ignore: o.LogIgnore})
 	var liveness checkers.Checker = &service.Liveness{Bound: o.RecoveryLimit}
 	if facts.GoTest != nil && facts.GoTest.Deadlocked != "" {
@@ -148,55 +145,4 @@ func coverageOf(planned schedule.Schedule) (all []coverage.Demand) {
 		all = append(all, demand)
 	}
 	return all
-}
-
-// deadlock is the checker of liveness for a run in which the simulation has seen a deadlock. That is a violation even
-// if a kill has ended it before the clients noticed.
-type deadlock struct {
-	checkers.Checker
-	node string
-}
-
-func (d deadlock) Check(context.Context, *checkers.Run) checkers.Result {
-	return checkers.Result{
-		Verdict: checkers.Invalid, Title: "Deadlock on " + d.node,
-		Summary: d.node + " has a deadlock: its goroutines wait for locks that only they or ended goroutines hold",
-	}
-}
-
-// stops checks that each node stops when it is asked to.
-type stops struct{ *rundir.GoTest }
-
-func (stops) Name() string { return "stops" }
-
-func (s stops) Check(context.Context, *checkers.Run) checkers.Result {
-	if len(s.Stuck) == 0 {
-		return checkers.Result{Verdict: checkers.Valid, Summary: "every node stopped"}
-	}
-	return checkers.Result{
-		Verdict: checkers.Invalid, Title: strings.Join(s.Stuck, ", ") + " did not stop",
-		Summary: fmt.Sprintf("%s did not stop: Close did not return within %s of virtual time. These goroutines remain:\n%s",
-			strings.Join(s.Stuck, ", "), s.StopTimeout, s.Goroutines),
-	}
-}
-
-// injections checks that a fault took effect, if the schedule has any. It demands less than [coverage.Faults], because
-// a Go test tries many seeds, and a step that waits for an event does not begin in all of them.
-type injections struct{ planned int }
-
-func (injections) Name() string { return "injections" }
-
-func (i injections) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	effective := 0
-	for _, e := range run.History {
-		if e.Fault != nil && e.Fault.Phase == histories.TookEffect {
-			effective++
-		}
-	}
-	summary := fmt.Sprintf("%d of %d faults took effect", effective, i.planned)
-	result := checkers.Result{Verdict: checkers.Valid, Summary: summary}
-	if effective == 0 && i.planned > 0 {
-		result.Verdict = checkers.Unknown
-	}
-	return result
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
@@ -50,7 +51,7 @@ func TestShrinkingSaysWhenItsTimeHasEnded(t *testing.T) {
 	testenv.Slow(t)
 	plan, dir := simulated(t, "local-reads")
 	ctx, cancel := context.WithCancel(t.Context())
-	result, err := Run(expiring{ctx}, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
+	result, err := Run(expiring{ctx}, harness.Runner{}, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
 	if err != nil || !result.BudgetEnded {
 		t.Errorf("%+v, %v", result, err)
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// NamedFaults returns the faults, groups and scenarios that the user has asked for.
+// NamedFaults returns the faults, groups and scenarios that the user has asked for, and has not made optional.
 func (s *Subject) NamedFaults() []string {
 	if !s.Set[plankey.Nemesis] || s.Plan.Schedule != "" {
 		return nil
 	}
-	return schedule.Without(s.Plan.Nemesis, []string{schedule.AllGroups, "none"})
+	return schedule.Without(s.Plan.Nemesis, append([]string{schedule.AllGroups, "none"}, s.Plan.OptionalFaults...))
 }
 
 // CheckFaults refuses a search in which a fault that the user has named could never happen.
@@ -98,7 +98,8 @@ func (s *Subject) worksCached(fault schedule.Fault, params schedule.Params) bool
 // end of a process or about its disk, unless the user asks for such a fault by its name or its group.
 func (s *Subject) claims(about *schedule.About, params schedule.Params) bool {
 	mayEnd := about.MayEnd != nil && about.MayEnd(params)
-	hitsDisk := slices.Contains(about.Abilities(), faultspec.Disks) || slices.Contains(about.Abilities(), faultspec.LimitIO)
+	needs := about.Abilities()
+	hitsDisk := slices.Contains(needs, faultspec.Disks) || slices.Contains(needs, faultspec.LimitIO)
 	needsData := about.Effect.Process == histories.ProcessEnded || mayEnd || hitsDisk
 	asked := s.Set[plankey.Nemesis] && slices.ContainsFunc(s.Plan.Nemesis, func(entry string) bool {
 		return entry != schedule.AllGroups && slices.Contains(schedule.FaultsIn(entry), about.Name)

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -68,10 +70,11 @@ func (s *Subject) supportOfSize(rule rules.Rule, size int) schedule.Support {
 	case s.Set[plankey.Nodes] && size != s.Plan.Nodes:
 		return schedule.Support{Lack: faultspec.ClusterLacks, Why: needs + ", so leave out --nodes"}
 	case len(s.System.Sizes) > 0 && !slices.Contains(s.System.Sizes, size):
-		return schedule.Support{
-			Lack: faultspec.SystemLacks,
-			Why:  needs + ", which the system's `cluster-sizes` do not include",
+		why := needs + ", which the system's `cluster-sizes` do not include"
+		if !s.Plan.HasSystemFile() {
+			why = needs + ", but the system has only clusters of " + lists.Join(s.System.Sizes, " or ", strconv.Itoa)
 		}
+		return schedule.Support{Lack: faultspec.SystemLacks, Why: why}
 	}
 	return schedule.Support{Works: true}
 }

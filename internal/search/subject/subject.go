@@ -171,6 +171,9 @@ func (s *Subject) NextSeed() uint64 {
 	return first + s.DrawnTests*uint64(s.Shards) + uint64(s.Shard)
 }
 
+// HasStatedTimes reports whether the user has said how long an election takes, so that no calibration is needed.
+func (s *Subject) HasStatedTimes() bool { return s.Described.Space.Election > 0 }
+
 // RunsAllRules reports whether the search runs its rules before any other test, and is meant to finish them.
 func (s *Subject) RunsAllRules() bool { return s.OnlyRules != nil || s.TriesAllRules }
 

@@ -34,7 +34,7 @@ type Outcome struct {
 	WasOverloaded bool
 	// Interrupted is true if the search has ended the test early.
 	Interrupted bool
-	// Stuck is true if the test had stalled, and the search has given it up. See [ErrStuck].
+	// Stuck is true if the test had stalled, and the search or its runner has given it up. See [ErrStuck].
 	Stuck bool
 	// By names the checkers whose violations count in the search. If it is empty, all do.
 	By []string

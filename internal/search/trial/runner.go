@@ -7,7 +7,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -55,14 +54,12 @@ type Description struct {
 	// Judges reports whether a check whose hook is lost would have looked for violations. It is set with WorkingCopy.
 	Judges func(check string) bool
 
-	// Space is what a search can vary.
+	// Space is what a search can vary. If it has an election time, the search does not measure the system.
 	Space explore.System
 	// Registers names the register workloads, which alone can have deletes and extra clients.
 	Registers []string
 	// Faults has the faults that the plan itself asks for.
 	Faults schedule.Schedule
-	// Calibration is nil unless the user has stated the times of the system, which a search then does not measure.
-	Calibration *results.Calibration
 }
 
 // Traits are the properties of a system that decide how it can be compared with others.

@@ -31,6 +31,8 @@ type Test struct {
 	HasDrawnValues bool
 	// OutlastsBudget is true if the test must not be interrupted when the budget ends.
 	OutlastsBudget bool
+	// IsOfSeed is true if the seed alone determines the test, given what the user has asked for.
+	IsOfSeed bool
 	// NeedsNewProcess is true if a simulator that has run other tests must not run this one.
 	NeedsNewProcess bool
 }

@@ -79,11 +79,11 @@ func (c Cluster) Supports(fault string, params schedule.Params) bool {
 		return false
 	}
 	about := described.About()
-	return c.survey().Support(about, about.WithDefaults(params)).Works
+	return c.Survey().Support(about, about.WithDefaults(params)).Works
 }
 
-// survey returns the abilities of the cluster, which follow from the functions that it has.
-func (c Cluster) survey() schedule.Survey {
+// Survey returns the abilities of the cluster, which follow from the functions that it has.
+func (c Cluster) Survey() schedule.Survey {
 	names := []string{faultspec.Stops, faultspec.DataDirectory}
 	add := func(has bool, abilities ...string) {
 		if has {
@@ -106,7 +106,9 @@ func (c Cluster) survey() schedule.Survey {
 	add(c.Transfer != nil, schedule.Transfers)
 	abilities := faultspec.Simulated(names...)
 	if c.Transfer == nil { // a survey would otherwise take it for a part of the membership changes
-		abilities = append(abilities, faultspec.Ability{Name: schedule.Transfers})
+		abilities = append(abilities, faultspec.Ability{
+			Name: schedule.Transfers, Why: "the system cannot be asked for a transfer", Lack: faultspec.SystemLacks,
+		})
 	}
 	return schedule.Survey{faultspec.VirtualNode: abilities}
 }

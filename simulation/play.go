@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	mathrand "math/rand"
 	"os"
@@ -19,6 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -28,25 +30,37 @@ import (
 
 // outcome is what came of a seed. Everything is judged from it.
 type outcome struct {
-	Seed       uint64
-	Nodes      []string
-	Schedule   schedule.Schedule
-	History    []histories.Event
-	Logs       map[string][]string // by node
-	Reports    bool                // the nodes report their roles
-	Virtual    time.Duration       // until the nodes are asked to stop
-	Stuck      []string            // nodes whose Close does not return
-	Remain     string              // the stacks of the nodes at that time
-	Deadlocked string              // the first node whose goroutines waited for each other's locks
-	Blocked    string              // their stacks, or else those of all nodes if one did not recover
-	Problems   []string            // of the simulation: then there is no verdict
-	Unfit      string              // the problem that the servers lack a method for the workload
-	Swapless   bool                // they have no compare-and-swap, so the workload has none
+	Seed     uint64
+	Nodes    []string
+	Schedule schedule.Schedule
+	History  []histories.Event
+	Logs     map[string][]string // by node
+	Reports  bool                // the nodes report their roles
+	Virtual  time.Duration       // until the nodes are asked to stop
+	Blocked  string              // the stacks of a deadlock, or else those of all nodes if one did not recover
+	Problems []string            // of the simulation: then there is no verdict
+	// IsInterrupted is true if the simulator was ended before the seed had a history.
+	IsInterrupted bool
+	rundir.GoTest
+	abilities
 }
 
-// play runs a seed in a bubble.
+// abilities are what the servers have shown by their methods.
+type abilities struct {
+	// Survey has the faults that the cluster supports. It is nil unless the nodes have started.
+	Survey schedule.Survey
+	// HasStatus is true if the servers implement [Reporter].
+	HasStatus bool
+	// Swapless is true if they have no compare-and-swap, so that the workload has none.
+	Swapless bool
+	// Unfit is empty unless they lack a method that the workload needs.
+	Unfit string
+}
+
+// play runs a seed of a plan in a bubble. The schedule of the plan has no random parts. Without a time limit, play only
+// starts the nodes.
 func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, error)) (result *outcome) {
-	plan = new(*plan.of(seed)) // the servers can change its workload
+	plan = new(*plan) // the servers can change its workload
 	var dir string
 	directory := sync.OnceValues(func() (_ string, err error) {
 		dir, err = os.MkdirTemp(os.Getenv(filesVariable), "capsize-simulation-*")
@@ -61,7 +75,7 @@ func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, erro
 	hooks.Seed(seed)
 	beat, stop := watch()
 	defer stop()
-	one := &trial{plan: plan, Seed: seed, Nodes: plan.nodeNames()}
+	one := &attempt{plan: plan, Seed: seed, Nodes: plan.nodeNames(), StopTimeout: stopLimit}
 	result = &one.outcome
 	defer func() {
 		if cause := recover(); cause != nil && !hooks.GoroutinesRemain(cause) {
@@ -76,8 +90,8 @@ func play(t *testing.T, plan *Plan, seed uint64, start func(*Node) (Server, erro
 	return result
 }
 
-// trial is a seed that runs.
-type trial struct {
+// attempt is a seed that runs.
+type attempt struct {
 	outcome
 	plan    *Plan
 	cluster *cluster
@@ -101,25 +115,18 @@ const (
 )
 
 // run runs the seed in the bubble.
-func (o *trial) run() {
+func (o *attempt) run() {
 	c, p := o.cluster, o.plan
 	defer c.haltAll()
 	defer o.collect()
-	if !o.start() || p.onlyStart {
+	if !o.start() || p.TimeLimit == 0 {
 		return
 	}
-	if !p.injects(c.forFaults()) {
-		c.problem("this cluster supports none of the faults that the plan chooses from")
-		return
-	}
-	_, reports := c.server(c.names[0]).(Reporter)
-	if reports && p.Rules {
+	if o.HasStatus && p.Rules {
 		c.awaitTerm()
 	}
-	o.Schedule = p.expanded(o.Seed, c.forFaults(), !reports)
-	if p.planned != nil {
-		p.planned(o.Schedule.Steps)
-	}
+	o.Schedule = p.faults()
+	o.Schedule.Seed = cmp.Or(o.Schedule.Seed, o.Seed)
 	c.nemesis.Use(faults.New(o.Schedule, c.forFaults(), c.nemesis.RecordFault), o.Schedule.Steps)
 	run := phases.New(o.phases(), c.nemesis)
 	c.phases.Store(run)
@@ -132,7 +139,7 @@ func (o *trial) run() {
 
 // phases returns the run of a cluster whose nodes have started. The clients do not wait until the nodes serve, so that
 // the first election is tested too.
-func (o *trial) phases() probe.Config {
+func (o *attempt) phases() probe.Config {
 	c, p := o.cluster, o.plan
 	every := time.Duration(float64(time.Second) / p.Rate)
 	paced := generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency))
@@ -156,7 +163,7 @@ func (o *trial) phases() probe.Config {
 	}
 	if p.Rules {
 		config.Can.StatusAdvice = statusAdvice
-		if _, reports := c.server(c.names[0]).(Reporter); reports {
+		if o.HasStatus {
 			config.Can.Status = c.status
 		}
 	}
@@ -168,25 +175,8 @@ func (p *Plan) groups(seed uint64) probe.Groups {
 	return probe.GroupsOf(p.Groups, load.NewPlacement(p.Groups, seed, p.Workload.Name(), 0))
 }
 
-// operations returns how many operations the clients have begun, without the final ones.
-func (o *outcome) operations() (begun int) {
-	for _, e := range o.History {
-		if e.Type == histories.Invoke && !e.Final {
-			begun++
-		}
-	}
-	return begun
-}
-
-// served reports whether an operation of a client has succeeded.
-func (o *outcome) served() bool {
-	return slices.ContainsFunc(histories.Operations(o.History), func(op histories.Operation) bool {
-		return op.Type == histories.OK
-	})
-}
-
 // collect takes the records of the cluster.
-func (o *trial) collect() {
+func (o *attempt) collect() {
 	c := o.cluster
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -207,7 +197,7 @@ func (o *trial) collect() {
 }
 
 // start starts all nodes, and reports whether the clients can begin.
-func (o *trial) start() bool {
+func (o *attempt) start() bool {
 	c := o.cluster
 	var starting []<-chan error
 	for _, name := range c.names {
@@ -227,6 +217,8 @@ func (o *trial) start() bool {
 		}
 	}
 	server := c.server(c.names[0])
+	_, o.HasStatus = server.(Reporter)
+	o.Survey = c.forFaults().Survey()
 	if lacksOnlySwaps(server) {
 		o.Swapless = o.plan.omitSwaps()
 	}
@@ -239,7 +231,7 @@ func (o *trial) start() bool {
 }
 
 // stop stops all nodes in an orderly way, and then ends what remains of them.
-func (o *trial) stop() {
+func (o *attempt) stop() {
 	c := o.cluster
 	stopping := make(map[string]chan struct{})
 	for _, name := range c.names {
@@ -266,7 +258,7 @@ func (o *trial) stop() {
 		}
 	}
 	if len(o.Stuck) > 0 {
-		o.Remain = hooks.Stacks()
+		o.Goroutines = excerpt(hooks.Stacks())
 	}
 	closed := make(chan struct{})
 	go func() { c.closing.Wait(); close(closed) }()
