@@ -29,7 +29,7 @@ func TestSeedsDrawWhatAnExploringPlanLeavesOpen(t *testing.T) {
 		nodes, clients := make(map[int]bool), make(map[int]bool)
 		for _, test := range testsOf(t, runnerOf(t, c.given), 20) {
 			nodes[test.Plan.Nodes], clients[test.Plan.Concurrency] = true, true
-			if test.Plan.Rate != 7 || (len(test.Faults.Random) == 0) != c.given.Explore {
+			if test.Plan.Rate != 7 || test.Plan.Faultless() || (len(test.Faults.Steps) > 0) != c.given.Explore {
 				t.Errorf("seed %d has the rate %g and the faults %v", test.Plan.Seed, test.Plan.Rate, test.Faults)
 			}
 		}

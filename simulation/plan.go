@@ -53,7 +53,7 @@ func (p *Plan) forSearch(name string) plans.Plan {
 	if p.registers == nil {
 		plan.Keys = 1 // The workload has keys of its own, so shrinking need not try fewer.
 	}
-	if !p.faults().HasFaults() {
+	if asked := p.faults(); !asked.HasFaults() && len(asked.Random) == 0 {
 		plan.Nemesis = []string{"none"}
 	}
 	g := p.given
@@ -91,7 +91,8 @@ func (p *Plan) describe(name string, can abilities) trial.Description {
 	if subtests.Command() != "" { // That remedy would lead a student astray.
 		why = "a lab does not have it"
 	}
-	has := append(can.Survey[faultspec.VirtualNode], faultspec.Ability{Why: why, Lack: faultspec.ClusterLacks})
+	has := lists.Filter(can.Survey[faultspec.VirtualNode], func(a faultspec.Ability) bool { return a.How != "" })
+	has = append(has, faultspec.Ability{Why: why, Lack: faultspec.ClusterLacks})
 	d := trial.Description{
 		Name: name, Survey: schedule.Survey{faultspec.VirtualNode: has}, ReportsLeader: can.HasStatus, Durable: true,
 		LatestReads: true, Space: assumed, Faults: p.faults(),

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -158,6 +159,9 @@ func (r *runner) performHere(j job) error {
 
 // repetitionOf returns how a test is repeated.
 func (r *runner) repetitionOf(t trial.Test) repetition {
+	if first, isKnown := r.repetitions.Load(filepath.Dir(t.Plan.Schedule)); isKnown && t.NeedsNewProcess {
+		return first.(repetition) // The search repeats the saved test of that run.
+	}
 	again := repetition{test: r.t.Name(), seed: fmt.Sprint(t.Plan.Seed)}
 	switch {
 	case t.Rule() != "":

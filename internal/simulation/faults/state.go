@@ -106,9 +106,7 @@ func (c Cluster) Survey() schedule.Survey {
 	add(c.Transfer != nil, schedule.Transfers)
 	abilities := faultspec.Simulated(names...)
 	if c.Transfer == nil { // a survey would otherwise take it for a part of the membership changes
-		abilities = append(abilities, faultspec.Ability{
-			Name: schedule.Transfers, Why: "the system cannot be asked for a transfer", Lack: faultspec.SystemLacks,
-		})
+		abilities = append(abilities, faultspec.Ability{Name: schedule.Transfers})
 	}
 	return schedule.Survey{faultspec.VirtualNode: abilities}
 }
