@@ -29,38 +29,6 @@ func (realTime) validate(p *resolvedPlan) error {
 
 func (realTime) command(path string) string { return rundir.PlanCommand(path, false) }
 
-// execute deploys the system, tests it and removes the cluster.
-func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
-	r.recordCommit()
-	r.progress.Say("run %s  seed %d  %s", r.ID, r.plan.Seed, r.Dir)
-	d, err := r.newDeployment()
-	if err != nil {
-		return err
-	}
-	defer func() { r.reportProblem(d.TakeDown(ctx)) }()
-	if err := r.deploy(ctx, d, planned); err != nil {
-		return err
-	}
-	return d.Test(ctx)
-}
-
-// deploy starts a cluster with the system, and waits until every node serves requests.
-func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.Schedule) error {
-	survey, err := d.Install(ctx, r.needs(planned))
-	if err != nil {
-		return err
-	}
-	complete, err := r.makeSchedule(planned, survey)
-	if err != nil {
-		return err
-	}
-	if err := r.start(ctx, d, complete); err != nil {
-		return err
-	}
-	d.SayReady()
-	return nil
-}
-
 // needs returns what the faults of the run demand of its cluster.
 func (r *run) needs(planned nemesis.Schedule) deploy.Needs {
 	return deploy.Needs{
@@ -90,24 +58,17 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 		r.Note("--library-snapshots has no effect on real processes, so lower the settings of the program itself")
 	}
 	plan := deploy.Plan{
-		Plan: r.phasesPlan(),
+		Given: p.Plan, Plan: r.phasesPlan(),
 		System: probe.System{
 			Workload: workload, Generator: p.Pace().Of(workload.NewGenerator(p.Seed, p.Concurrency)),
 			Groups: probe.GroupsOf(p.system.groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
-		Upgrades:   p.UpgradeTo != "", FinalUpgrade: p.FinalUpgrade(),
 		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
 			return p.makeRelease(ctx, release, installed)
 		},
 		Module: p.system.Module, OrderedTraces: p.system.isReference,
-		Cluster: p.Cluster, BasePort: p.BasePort, ProbePort: p.ProbePort, Image: p.Image, KeepData: p.KeepData,
-		SSHHosts: p.Hosts, SSHKey: p.SSHKey, SSHKnownHosts: p.SSHKnownHosts, SSHConfig: p.SSHConfig,
-		KubeContext: p.KubeContext, KubeNamespace: p.KubeNamespace, KubePrivileges: p.KubePrivileges,
-		KubeStorageClass: p.KubeStorageClass,
-		Runs:             p.Runs, AgentBinary: p.AgentBinary, Seed: p.Seed, TimeLimit: p.TimeLimit, LinkDelay: p.LinkDelay,
-		ValueSize: int64(p.ValueSize), StrictNames: p.StrictNames, Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)),
-		StopOnViolation: p.StopOnViolation, Hold: p.Hold, StopQuickly: r.options.OmitReports, Limits: r.limits,
+		Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)), StopQuickly: r.options.OmitReports, Limits: r.limits,
 	}
 	if p.HasSystemFile() {
 		plan.Spec = new(*p.system.file)

@@ -1,33 +1,27 @@
 package harness
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"io"
-	"path/filepath"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/consistency"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/announce"
-	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/deploy/trials"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/aside"
-	"github.com/capsize-raft/capsize/internal/run/clientloop"
-	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
+
+// This file has the order of a test. Its plan is resolved and validated, it gets a directory, a runner executes it, and
+// the directory is judged. Each runner starts the nodes in its own way, and all then call Run.Test of package phases,
+// which has the order of the steps on a cluster that serves.
 
 // Run executes one plan and judges the result. It writes progress to out, which may be a terminal. If ctx ends
 // early, the run heals its faults and judges what it has recorded. An error means that the run could not be
@@ -164,6 +158,39 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 	return result, err
 }
 
+// execute deploys the system, tests it and removes the cluster.
+func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
+	r.recordCommit()
+	r.progress.Say("run %s  seed %d  %s", r.ID, r.plan.Seed, r.Dir)
+	d, err := r.newDeployment()
+	if err != nil {
+		return err
+	}
+	defer func() { r.reportProblem(d.TakeDown(ctx)) }()
+	if err := r.deploy(ctx, d, planned); err != nil {
+		return err
+	}
+	// The clients work under faults, the faults are healed, and the checks run: see Run.Test in package phases.
+	return d.Test(ctx)
+}
+
+// deploy starts a cluster with the system, and waits until every node serves requests.
+func (r *run) deploy(ctx context.Context, d *deploy.Deployment, planned nemesis.Schedule) error {
+	survey, err := d.Install(ctx, r.needs(planned))
+	if err != nil {
+		return err
+	}
+	complete, err := r.makeSchedule(planned, survey)
+	if err != nil {
+		return err
+	}
+	if err := r.start(ctx, d, complete); err != nil {
+		return err
+	}
+	d.SayReady()
+	return nil
+}
+
 // judgeLimit is for all checkers together. Each has its own budget.
 const judgeLimit = 24 * time.Hour
 
@@ -205,156 +232,3 @@ func (o RunOptions) judge(ctx context.Context, dir Directory) (RunResult, error)
 	_, result.Report, err = run.writeReports(judgement)
 	return result, err
 }
-
-// run is an active run.
-type run struct {
-	*rundir.Active
-	plan         *resolvedPlan
-	options      RunOptions
-	progress     *runProgress
-	interruption *probe.Interruption
-	release      func()             // unlocks the directory
-	code         statements.Profile // see [RunResult]
-	limits       trials.Limits      // that were known when the run began
-	failedStart  *failedStart       // nil unless the nodes did not start
-	inspection   *job.Inspection    // nil unless the run ends in a debugger
-}
-
-// open creates the directory of a run, with an empty history. The caller must call release.
-func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
-	now := time.Now()
-	dir, err := rundir.Create(plan.Runs, plan.Name, now)
-	if err != nil {
-		return nil, err
-	}
-	r := &run{
-		plan: plan, options: o, interruption: &probe.Interruption{Clock: clock.Goroutines{Origin: now}},
-		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
-		limits:   plan.startRecord().Limits(),
-	}
-	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, rundir.TakeID(now), now, plan.NodeNames()), r.progress.Say)
-	r.release, err = rundir.Lock(dir)
-	if err != nil {
-		r.Note("checker clean would take this run for a dead one and remove its nodes: %v", err)
-	}
-	if err := r.saveInputs(); err != nil {
-		r.release()
-		return nil, err
-	}
-	return r, nil
-}
-
-// saveInputs writes the plan and the first facts, and creates the history, whose clock starts with the clients.
-func (r *run) saveInputs() (err error) {
-	saved := *r.plan
-	if saved.Schedule != "" || r.options.Faults != nil {
-		saved.Schedule = filepath.Base(r.Dir.Schedule()) // the copy in the run directory
-	}
-	if saved.HasSystemFile() {
-		if r.limits.CreatesData { // a repetition then needs no trials
-			saved.system = new(*saved.system)
-			saved.system.file = new(*saved.system.file)
-			saved.system.file.CreatesData = new(true)
-		}
-		if err := saved.copySystemFile(r.Dir); err != nil {
-			return err
-		}
-	}
-	if err := SavePlan(&saved.Plan, r.Dir.Plan()); err != nil {
-		return err
-	}
-	r.announceReferences()
-	for _, note := range r.plan.notesOnCopy() {
-		r.Note("%s", note)
-	}
-	r.Update(func(f *rundir.Facts) { f.Promises = new(r.plan.system.promises) })
-	facts := r.Facts()
-	if err := facts.Save(r.Dir); err != nil {
-		return err
-	}
-	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.Digest(r.plan.system.title))); err != nil {
-		return err
-	}
-	r.Recorder, err = histories.Create(r.Dir.History(), histories.Header{Run: r.ID})
-	return err
-}
-
-// copySystemFile copies the system file to the run directory, and lets the plan name the copy.
-func (p *resolvedPlan) copySystemFile(dir Directory) error {
-	p.SystemFile = filepath.Base(dir.System())
-	return p.system.file.Save(dir.System())
-}
-
-// recordEnd records why a run has ended early, if it has. err is the error of its runner.
-func (r *run) recordEnd(ctx context.Context, err error) {
-	if ctx.Err() != nil {
-		r.Update(func(f *rundir.Facts) { f.Interrupted = true })
-		facts := r.Facts()
-		switch elapsed := r.Recorder.Elapsed(); {
-		case facts.InVirtualTime(): // The clients of a simulation do not use this recorder, nor its clock.
-			r.Note("interrupted during the simulation: the verdict covers only what it had saved until then")
-		case elapsed > 0:
-			r.Note("interrupted after %.1f s: the verdict covers what was recorded until then", elapsed.Seconds())
-		default:
-			r.Note("interrupted before the clients started: nothing was recorded")
-		}
-	}
-	if refusal, refused := errors.AsType[*schedule.Refusal](err); refused {
-		r.Update(func(f *rundir.Facts) { f.Refusal = refusal.Error() })
-	} else if err != nil && !errors.Is(err, context.Canceled) {
-		r.AddProblem(blame(err)) // the verdict shows it
-	}
-}
-
-// blame marks the error of a node that did not start or serve, because that is no failure of the harness.
-func blame(err error) error {
-	if failed, ofNode := errors.AsType[*launch.NodeError](err); ofNode {
-		return &rundir.ProblemError{
-			Kind: rundir.NodeFailed, Node: failed.Node, Leaderless: failed.Leaderless, BriefLeaders: failed.BriefLeaders,
-			Err: err,
-		}
-	}
-	return err
-}
-
-// close closes the history and records the end of the run in run.json.
-func (r *run) close() error {
-	r.reportProblem(r.Recorder.Close())
-	r.reportProblem(r.hideSecretsOfNodes())
-	r.Update(func(f *rundir.Facts) { f.Ended = time.Now() })
-	facts := r.Facts()
-	return facts.Save(r.Dir)
-}
-
-// reportProblem prints and records a failure of the harness, unless err is nil.
-func (r *run) reportProblem(err error) {
-	if err != nil {
-		r.progress.Say("harness failure: %v", err)
-		r.AddProblem(err)
-	}
-}
-
-// phasesPlan returns the values of the plan that the phases of a run need.
-func (r *run) phasesPlan() probe.Plan {
-	p := r.plan
-	promises := p.system.promises
-	plan := probe.Plan{
-		Nodes: p.NodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.Pace().End(),
-		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
-		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.declaredTraits(),
-		OwnNodes: p.system.isReference || p.system.isLibrary, IgnoreIndexes: p.IgnoreIndexes,
-		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Preload: p.preload(),
-		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
-		Failovers: r.failovers(),
-	}
-	if r.options.questions != nil {
-		plan.Questions = *r.options.questions
-	}
-	if promises.Consistency == consistency.Eventual {
-		plan.Convergence = consistency.Convergence
-	}
-	return plan
-}
-
-// minFinalTimeout keeps a short --op-timeout from making a slow node look like one that does not recover.
-const minFinalTimeout = time.Second

@@ -23,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -35,8 +36,10 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Plan is what a deployment needs of the plan of a run. Package harness describes the values.
+// Plan is the plan of a run, with what package harness has resolved from it.
 type Plan struct {
+	// Given is the plan as it is saved.
+	Given plans.Plan
 	probe.Plan
 	// System has the workload and the groups. The deployment adds the adapter and the hosts.
 	System probe.System
@@ -44,44 +47,18 @@ type Plan struct {
 	MakeSystem  func(context.Context) (systems.System, error)
 	MakeRelease func(ctx context.Context, release string) (systems.System, error)
 	Spec        *command.Spec // the system file; nil for any other system
-	Upgrades    bool          // random steps may upgrade the nodes
 	Module      string        // the Go module under test; empty: that of the program
-	// FinalUpgrade is the release in which the answers of an application are compared, unless a step upgrades the nodes.
-	FinalUpgrade string
 	// OrderedTraces is true if the times in the traces give the order of their events, as long as the nodes share a clock.
 	OrderedTraces bool
 
-	Hosts
-	Runs        string
-	AgentBinary string
-
-	Seed            uint64
-	TimeLimit       time.Duration
-	LinkDelay       time.Duration
-	ValueSize       int64
-	StrictNames     bool
-	Checkers        []checkers.Checker // of the workload; those that can do so check it during the run
-	StopOnViolation bool
-	Hold            time.Duration
+	// Directory has the hosts of a local cluster. If it is empty, they are in the run directory.
+	Directory string
+	// Checkers are those of the workload. The ones that can do so check it during the run.
+	Checkers []checkers.Checker
 	// StopQuickly gives the nodes only a moment to stop, unless they must complete a trace.
 	StopQuickly bool
 	// Limits are what earlier starts have shown that the nodes do not tolerate.
 	Limits trials.Limits
-}
-
-// Hosts says where the nodes run.
-type Hosts struct {
-	Cluster             string
-	BasePort, ProbePort int
-	Image               string
-	KeepData            bool
-	// Directory has the hosts of a local cluster. If it is empty, they are in the run directory.
-	Directory string
-
-	SSHHosts                         []string
-	SSHKey, SSHKnownHosts, SSHConfig string
-
-	KubeContext, KubeNamespace, KubePrivileges, KubeStorageClass string
 }
 
 // Deployment is a system on a cluster, with an agent on every host.
@@ -173,7 +150,7 @@ func (d *Deployment) prepare(process clusters.Process) clusters.Process {
 	process.Disk = d.schedule.Needs(agent.Disks)
 	process.MakesData = process.MakesData || d.plan.Limits.CreatesData
 	process.Generation = d.generation()
-	process.StrictNames = d.plan.StrictNames
+	process.StrictNames = d.plan.Given.StrictNames
 	return d.withFsyncs(process)
 }
 

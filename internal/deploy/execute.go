@@ -51,7 +51,7 @@ func (d phasesCluster) Begin(ctx context.Context) error {
 	if d.Phases.Env.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
 		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
 	}
-	if err := d.injector.DelayLinks(ctx, d.plan.LinkDelay); err != nil {
+	if err := d.injector.DelayLinks(ctx, d.plan.Given.LinkDelay); err != nil {
 		return fmt.Errorf("--link-delay: %w", err)
 	}
 	d.record.Recorder.Begin()
@@ -75,11 +75,10 @@ func (d phasesCluster) SetCuts(ctx context.Context, pairs []faultspec.Pair) erro
 
 func (d phasesCluster) IsLost(node string) bool { return d.isLost(node) }
 
-// Inject runs the clients and the nemesis. Both stop at the time limit, at an interruption, if one of them fails, or at
-// an alarm of the live check.
-func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) error) error {
+// Inject starts the nemesis and the live check. The work of the clients ends at the time limit, at an interruption, if
+// the nemesis fails, or at an alarm of the live check.
+func (d phasesCluster) Inject(ctx context.Context) (working context.Context, stop func() error) {
 	working, cancel := context.WithTimeout(ctx, d.plan.End+d.plan.Extension)
-	defer cancel()
 	go func() {
 		select {
 		case <-d.stopped:
@@ -88,7 +87,6 @@ func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 		}
 	}()
 	nodes := newNodeCheck(d.Deployment)
-	defer nodes.close()
 	judges := d.plan.Checkers
 	if d.plan.Known.HasAnomalies() { // only the check of the complete history can tell them from new ones
 		judges = nil
@@ -108,18 +106,20 @@ func (d phasesCluster) Inject(ctx context.Context, work func(context.Context) er
 		}
 		return err
 	})
-	err := work(working)
-	cancel() // the generator may end before the time limit
-	others.Wait()
-	if d.record.Facts().Alarm != nil {
-		d.pauseForInspection(ctx)
+	return working, func() error {
+		defer nodes.close()
+		cancel() // the generator may end before the time limit
+		others.Wait()
+		if d.record.Facts().Alarm != nil {
+			d.pauseForInspection(ctx)
+		}
+		nemesisErr := d.stopNemesis(ctx, injecting)
+		d.record.Recorder.OnEvent(nodes.add) // the description of a later exit needs the faults, too
+		for _, skipped := range live.close() {
+			d.progress.Say("not checked during the run: %s", skipped)
+		}
+		return rundir.WithKind(rundir.NemesisFailed, nemesisErr)
 	}
-	nemesisErr := d.stopNemesis(ctx, injecting)
-	d.record.Recorder.OnEvent(nodes.add) // the description of a later exit needs the faults, too
-	for _, skipped := range live.close() {
-		d.progress.Say("not checked during the run: %s", skipped)
-	}
-	return errors.Join(err, rundir.WithKind(rundir.NemesisFailed, nemesisErr))
 }
 
 // stopNemesis waits until the nemesis has returned. If it does not, the agents heal its faults when they exit.
@@ -142,12 +142,12 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 	}
 	delay := max(time.Millisecond, (d.record.Recorder.Elapsed() - alarm.At).Round(time.Millisecond))
 	d.progress.Say("violation detected after %s: %s", words.Duration(delay), alarm.Why)
-	if !d.plan.StopOnViolation {
+	if !d.plan.Given.StopOnViolation {
 		return
 	}
 	d.record.Note("stopped early because of a violation at %s", checkers.Clock(alarm.At))
 	d.record.Update(func(f *rundir.Facts) { f.Alarm = &alarm })
-	if d.plan.Hold > 0 {
+	if d.plan.Given.Hold > 0 {
 		d.injector.KeepActive()
 	}
 	stop()
@@ -155,12 +155,12 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 
 // pauseForInspection keeps the cluster and its active faults for the time of --hold.
 func (d *Deployment) pauseForInspection(ctx context.Context) {
-	if d.plan.Hold == 0 {
+	if d.plan.Given.Hold == 0 {
 		return
 	}
 	active := cmp.Or(strings.Join(d.injector.Active(), ", "), "none")
-	d.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", d.plan.Hold, active)
-	wait.Sleep(ctx, d.plan.Hold)
+	d.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", d.plan.Given.Hold, active)
+	wait.Sleep(ctx, d.plan.Given.Hold)
 }
 
 // Heal heals all faults, also after an interruption.
@@ -211,7 +211,7 @@ func (d phasesCluster) Condition() probe.Condition { return d.condition() }
 func (d *Deployment) condition() probe.Condition {
 	alarmed := d.record.Facts().Alarm != nil
 	switch {
-	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load():
+	case alarmed && d.crashed(), d.plan.Given.StopOnViolation && d.unexcused.Load():
 		return probe.Broken
 	case d.Phases != nil && d.Phases.KnownLogs.HasEndedTest():
 		return probe.Broken
@@ -259,7 +259,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 	return nemesis.Config{
 		Controller: d.Controller,
 		Schedule:   d.schedule.Only(schedule.LaterSteps),
-		Seed:       d.plan.Seed,
+		Seed:       d.plan.Given.Seed,
 		Nodes:      d.Cluster.Nodes(),
 		Processes:  processes,
 		Process:    d.nextProcess,
@@ -269,7 +269,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		},
 		Groups:    &observer.Leaders,
 		InTurn:    observer.IsBlind,
-		WriteSize: phases.WriteSize(d.plan.Clients, d.plan.ValueSize),
+		WriteSize: phases.WriteSize(d.plan.Clients, int64(d.plan.Given.ValueSize)),
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Starter.Serves), ReadyLimit: d.plan.ReadyLimit,
 		CatchUp: d.Phases.Env.Progress.CatchUp,

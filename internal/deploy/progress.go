@@ -87,7 +87,7 @@ func (d *Deployment) showProgress(ctx context.Context) {
 		counts := &d.Phases.Env.Outcomes
 		observer := d.Phases.Env.Observer
 		now := Snapshot{
-			elapsed: time.Since(started), limit: d.plan.TimeLimit,
+			elapsed: time.Since(started), limit: d.plan.Given.TimeLimit,
 			ok: counts.OK.Load(), fail: counts.Fail.Load(), info: counts.Info.Load(), refused: counts.Refused.Load(),
 			faults: d.injector.Active(), leaderUnreported: observer.IsBlind(),
 		}

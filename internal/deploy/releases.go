@@ -54,7 +54,7 @@ type nodeRelease struct {
 func (d *Deployment) installReleases(ctx context.Context) error {
 	names := ReleasesIn(d.schedule)
 	if d.finalUpgrade() != nil {
-		names = []string{d.plan.FinalUpgrade}
+		names = []string{d.plan.Given.FinalUpgrade()}
 	}
 	if len(names) == 0 {
 		return nil
@@ -103,10 +103,10 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 
 // finalUpgrade returns the hook Upgrade of the phases, or nil.
 func (d *Deployment) finalUpgrade() func(node string) {
-	if d.plan.FinalUpgrade == "" || d.schedule.Uses(plans.UpgradeFault) {
+	if d.plan.Given.FinalUpgrade() == "" || d.schedule.Uses(plans.UpgradeFault) {
 		return nil
 	}
-	return func(node string) { d.releases.Use(node, d.plan.FinalUpgrade) }
+	return func(node string) { d.releases.Use(node, d.plan.Given.FinalUpgrade()) }
 }
 
 // releasesDir has a directory for each release but the first, below the host's directory.

@@ -37,7 +37,9 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	onServing := func(startTime time.Duration) {
 		hasServed = true
 		if s.followsLoad {
-			s.runner.testers.load = newLoad(busyTime, s.runner.lateness.Total, memory.Available, startTime)
+			s.runner.testers.load = newLoad(
+				s.subject.Described.BusyTime, s.runner.lateness.Total, memory.Available, startTime,
+			)
 		}
 		starting.Go(startEarlyRules)
 	}

@@ -74,7 +74,7 @@ func (s *store) Members(context.Context, clusters.Cluster, string) ([]systems.Me
 
 func (s *store) Heal(context.Context) (bool, error) { return true, nil }
 
-func (s *store) Inject(ctx context.Context, work func(context.Context) error) error {
+func (s *store) Inject(ctx context.Context) (context.Context, func() error) {
 	change := func(down bool, before, after histories.Phase) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -88,7 +88,7 @@ func (s *store) Inject(ctx context.Context, work func(context.Context) error) er
 	}
 	time.AfterFunc(s.killAt, func() { change(true, histories.Inject, histories.TookEffect) })
 	time.AfterFunc(s.killAt+time.Second, func() { change(false, histories.Heal, histories.Healed) })
-	return work(ctx)
+	return ctx, func() error { return nil }
 }
 
 // serve calls do with the lock, or returns the error of the node.

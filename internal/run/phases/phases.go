@@ -47,14 +47,14 @@ type Cluster interface {
 	probe.Cluster
 	// Begin is called once, before the clients start. It begins the history, unless the start of the nodes has done so.
 	Begin(ctx context.Context) error
-	// Inject injects the faults of the schedule while it calls work, which runs the clients until their time is over or
-	// its context ends. If Inject returns [ErrNotHealed], the run ends at once.
-	Inject(ctx context.Context, work func(context.Context) error) error
+	// Inject begins to inject the faults of the schedule. The clients work until their time is over or working ends, and
+	// stop is called after them. If that returns [ErrNotHealed], the run ends at once.
+	Inject(ctx context.Context) (working context.Context, stop func() error)
 	// Observe passes on an event that a step of the schedule may wait for. It does not block.
 	Observe(schedule.Event)
 	// Script returns the script of the schedule, or nil if it has none.
 	Script() *schedule.Script
-	// Perform adds a step to the nemesis while Inject runs, and returns a function that ends the step. It calls listen
+	// Perform adds a step to the nemesis while it injects, and returns a function that ends the step. It calls listen
 	// with each event of the step.
 	Perform(step schedule.Step, listen func(histories.Event)) (end func())
 	// Heal undoes all faults, and reports whether none is left. After an error no check follows.
@@ -148,7 +148,9 @@ func (r *Run) Test(ctx context.Context) error {
 	stopFollowing := r.followKeys(ctx)
 	defer stopFollowing()
 
-	err := r.cluster.Inject(ctx, func(working context.Context) error { return r.work(ctx, working) })
+	working, stopInjecting := r.cluster.Inject(ctx)
+	err := r.work(ctx, working)
+	err = errors.Join(err, stopInjecting())
 	r.statuses.End()
 	if errors.Is(err, ErrNotHealed) {
 		return err

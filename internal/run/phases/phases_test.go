@@ -38,9 +38,10 @@ func blindConfig(c *probetest.Cluster) probe.Config {
 // faultless is a cluster without a schedule.
 type faultless struct{ *probetest.Cluster }
 
-func (faultless) Inject(ctx context.Context, work func(context.Context) error) error {
-	return work(ctx)
+func (faultless) Inject(ctx context.Context) (context.Context, func() error) {
+	return ctx, func() error { return nil }
 }
+
 func (faultless) Heal(context.Context) (bool, error) { return true, nil }
 
 // Each of these bugs disappears at the next write or election, so it is found only if the checks are in the right

@@ -96,16 +96,18 @@ func (s *Cluster) Begin(context.Context) error {
 	return nil
 }
 
-// Inject runs the schedule until work returns.
-func (s *Cluster) Inject(ctx context.Context, work func(context.Context) error) error {
+// Inject runs the schedule until stop is called.
+func (s *Cluster) Inject(ctx context.Context) (working context.Context, stop func() error) {
 	injecting, heal := context.WithCancel(ctx)
-	defer heal()
 	s.setInjecting(true)
 	// The nemesis must not belong to a process, because no fault may stop it.
 	left := hooks.Leave()
 	go s.inject(injecting)
 	left.Enter()
-	return work(ctx)
+	return ctx, func() error {
+		heal()
+		return nil
+	}
 }
 
 func (s *Cluster) setInjecting(injecting bool) {

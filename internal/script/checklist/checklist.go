@@ -1,5 +1,5 @@
 // Package checklist decides how the script of a rule is played, what its run says about the rule, and when a checklist
-// passes. The command "checker rules" and "go test" both use it, so they differ only in how they start a run.
+// passes.
 package checklist
 
 import (

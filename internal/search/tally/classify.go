@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// Test is what a judged run means for its search. It is plain data, so that another process can send it.
+// Test is what a judged run means for its search.
 type Test struct {
 	// Outcome says how the test is counted.
 	Outcome Outcome

@@ -1,6 +1,5 @@
-// Package tally counts the tests of a search, and has the one rule for its verdict. The commands "checker explore" and
-// "checker simulate", simulation.Test and nightly runs add their tests to a [Tally], and the tallies of workers are
-// merged.
+// Package tally counts the tests of a search, and has the one rule for its verdict. Searches and nightly runs add their
+// tests to a [Tally], and the tallies of workers are merged.
 //
 // A violation makes a search invalid, whatever else has happened. Without one, a search is valid only if enough
 // of its tests were decided, the harness has failed in none of them, and nothing else stands in the way. The status of
@@ -147,9 +146,6 @@ func (t *Tally) Merge(other Tally) {
 		t.AddNamed(name, tookEffect)
 	}
 }
-
-// Caveats returns the caveats of all tests, without duplicates.
-func (t *Tally) Caveats() []string { return t.caveats }
 
 // Count returns the number of tests with an outcome.
 func (t *Tally) Count(outcome Outcome) int { return t.counts[outcome] }

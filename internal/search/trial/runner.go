@@ -3,6 +3,7 @@ package trial
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
@@ -53,6 +54,8 @@ type Description struct {
 	Sources []statements.Source
 	// Judges reports whether a check whose hook is lost would have looked for violations. It is set with WorkingCopy.
 	Judges func(check string) bool
+	// BusyTime returns how long the processors of this machine have worked. Only a search in real time calls it.
+	BusyTime func() (time.Duration, error)
 
 	// Space is what a search can vary. If it has an election time, the search does not measure the system.
 	Space explore.System
