@@ -26,16 +26,10 @@ import (
 const withoutHooks = "without the hooks for virtual time, the order of goroutines differs each time, so the command " +
 	"tries its seed several times"
 
-// completeFailures adds to the failures of a search what only a Go test knows about them.
+// completeFailures adds to each failure of a search how it is debugged, or why it may not repeat.
 func (r *runner) completeFailures(result *results.Exploration) {
 	for i := range result.Failures {
 		f := &result.Failures[i]
-		stacks := filepath.Join(f.Run.Dir, stacksFile)
-		text, _ := os.ReadFile(stacks) // Only a run in which a node did not answer has stacks.
-		if places := waitingPlaces(string(text), startDirectory); places != "" {
-			f.Hint = "While the cluster did not serve, your goroutines waited at these lines:\n" + places +
-				"All stacks: " + stacks
-		}
 		if !r.simulators.hooked {
 			f.Repeated = withoutHooks
 		} else if again, isKnown := r.repetitions.Load(f.Run.Dir); isKnown {
@@ -66,6 +60,9 @@ func describeRun(dir rundir.Directory, checker string) string {
 		return "the run cannot be read: " + err.Error()
 	}
 	text := decisionOf(o.Judgement, checker) + explainOutage(o)
+	if o.Facts.GoTest.Exit != "" {
+		text += "\n" + o.Judgement.Hint
+	}
 	text += "\nreport: " + dir.Report() + "\nrepeat: " + o.Run.Command
 	if output := filepath.Join(string(dir), outputFile); files.Exists(output) {
 		text += "\noutput: " + output

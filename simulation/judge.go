@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,6 +62,7 @@ func (j job) save(ctx context.Context, plan *Plan, o *outcome) (rundir.Status, e
 		return rundir.StatusFailed, err
 	}
 	judgement := plan.judge(ctx, run)
+	judgement.Hint = cmp.Or(o.LastOutput, o.describeWaits(j.Dir), judgement.Hint)
 	if o.Swapless && !plan.Rules {
 		judgement.Caveats = append(judgement.Caveats,
 			"the server has no method CompareAndSwap, so clients only read and write")

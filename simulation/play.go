@@ -39,6 +39,8 @@ type outcome struct {
 	Virtual  time.Duration       // until the nodes are asked to stop
 	Blocked  string              // the stacks of a deadlock, or else those of all nodes if one did not recover
 	Problems []string            // of the simulation: then there is no verdict
+	// LastOutput is empty unless a node has ended the process. It has the cause, and then the lines before it.
+	LastOutput string
 	// IsInterrupted is true if the simulator was ended before the seed had a history.
 	IsInterrupted bool
 	rundir.GoTest

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // maxPlaces bounds the lines of the source that [waitingPlaces] lists.
@@ -15,6 +16,19 @@ const maxPlaces = 8
 
 // stackHeader matches the first line of a stack. Its groups are what the goroutine waits for, and its node.
 var stackHeader = lazy.Compile(`^goroutine \d+ [^\[]*\[([^,(\]]*[^,(\] ]).*, node ([^ \]]+)`)
+
+// describeWaits says where the goroutines of the tested package waited while the nodes did not answer, or returns "".
+func (o *outcome) describeWaits(dir rundir.Directory) string {
+	if o.Blocked == "" {
+		return ""
+	}
+	places := waitingPlaces(o.Blocked, startDirectory)
+	if places == "" {
+		return ""
+	}
+	return "While the cluster did not serve, your goroutines waited at these lines:\n" + places +
+		"All stacks: " + filepath.Join(string(dir), stacksFile)
+}
 
 // waitingPlaces condenses the stacks of some nodes to the lines of the package in dir at which their goroutines wait.
 // It returns "" if no stack has such a line.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -20,7 +21,7 @@ import (
 func TestASearchPublishesItsResultEveryFewSecondsAndAtEachNewViolation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var published []*results.Exploration
-		l := newLedger(&subject.Subject{Budget: time.Minute, Started: time.Now()}, Options{
+		l := newLedger(&subject.Subject{Runner: harness.Runner{}, Budget: time.Minute, Started: time.Now()}, Options{
 			Interim: func(e *results.Exploration) { published = append(published, e) },
 		})
 		l.result.Dir = t.TempDir()
@@ -59,7 +60,7 @@ func TestTheSearchOfANightStopsOnlyAtAFailureThatTheNightLacks(t *testing.T) {
 }
 
 func TestAnUndecidedViolationIsKeptOnceAndIsNoFailure(t *testing.T) {
-	l := newLedger(new(subject.Subject), Options{})
+	l := newLedger(&subject.Subject{Runner: harness.Runner{}}, Options{})
 	results := []checkers.Result{{Checker: "linearizability", Verdict: checkers.Invalid}}
 	for _, want := range []bool{true, false} {
 		o := &trial.Outcome{

@@ -127,10 +127,9 @@ type GoTest struct {
 	// Deadlocked is a node whose goroutines waited for each other's locks.
 	Deadlocked string `json:"deadlocked,omitempty"`
 	// Exit is empty unless a node has ended the process, and then says how. Crash is the first line of the panic or the
-	// fatal error, if there was one. LastOutput has that error and the lines before it.
-	Exit       string `json:"exit,omitempty"`
-	Crash      string `json:"crash,omitempty"`
-	LastOutput string `json:"lastOutput,omitempty"`
+	// fatal error, if there was one.
+	Exit  string `json:"exit,omitempty"`
+	Crash string `json:"crash,omitempty"`
 }
 
 // Problem is something that kept the harness from completing a run.

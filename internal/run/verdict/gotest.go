@@ -25,7 +25,7 @@ func (e endedProcess) Check(context.Context, *checkers.Run) checkers.Result {
 		crash.Title = "A node has crashed: " + e.Crash
 		crash.Kind = words.Slug(strings.Join(loglines.Words(e.Crash), " "))
 	}
-	summary := "a node ended the process: " + e.Exit + "\n" + e.LastOutput
+	summary := "a node ended the process: " + e.Exit
 	return checkers.Result{Verdict: checkers.Invalid, Title: crash.Title, Summary: summary}.WithFindings(crash)
 }
 
