@@ -56,6 +56,9 @@ type ending struct {
 	output    string
 }
 
+// err describes the end of a simulator that has exited too early, even if it has done so with success.
+func (e ending) err() error { return cmp.Or(e.exit, errors.New("exit status 0")) }
+
 // maxOutput bounds the bytes that are read of the output of a simulator that has failed.
 const maxOutput = 256 << 20
 
@@ -109,7 +112,7 @@ func (e ending) explain(o *outcome, wasAskedToStop bool) (hangs bool) {
 	case e.isOverdue:
 		why = "it has not ended by the deadline of the test\n\n" + hooks.Responsible(e.output)
 	default:
-		o.recordExit(cmp.Or(e.exit, errors.New("exit status 0")), e.output)
+		o.recordExit(e.err(), e.output)
 		return false
 	}
 	o.Problems = []string{fmt.Sprintf("seed %d hangs: %s", o.Seed, excerpt(why))}
@@ -131,15 +134,16 @@ func (s *simulators) ask(limit time.Duration) reply {
 // take returns an idle simulator, or a new one if there is none or the job needs it.
 func (s *simulators) take(needsNew bool) (process *simulator, isUsed bool, err error) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	last := len(s.idle) - 1
-	if last < 0 || needsNew || s.isAlone {
-		process, err = s.launch()
-		return process, false, err
+	if last := len(s.idle) - 1; last >= 0 && !needsNew && !s.isAlone {
+		process = s.idle[last]
+		s.idle = s.idle[:last]
 	}
-	process = s.idle[last]
-	s.idle = s.idle[:last]
-	return process, true, nil
+	s.mu.Unlock()
+	if process != nil {
+		return process, true, nil
+	}
+	process, err = s.launch()
+	return process, false, err
 }
 
 // put keeps a simulator for a later job, and reports whether it has done so.
@@ -161,7 +165,7 @@ func (s *simulators) endIdle() {
 	s.idle = nil
 }
 
-// launch starts a simulator, which runs the test with the flags of this process.
+// launch starts a simulator, which runs the test with the flags of this process, and waits until it is ready.
 func (s *simulators) launch() (process *simulator, err error) {
 	flags := []string{
 		"-test.run=" + pattern(s.test),
@@ -180,6 +184,11 @@ func (s *simulators) launch() (process *simulator, err error) {
 	if err != nil {
 		process.cancel()
 		return nil, err
+	}
+	if process.Receive(new(reply)) != nil {
+		ended := process.end()
+		return nil, fmt.Errorf("a simulator ended before this call of simulation.Test, which must be the same in each "+
+			"run of the test: %w\n%s", ended.err(), causeFirst(ended.output))
 	}
 	return process, nil
 }

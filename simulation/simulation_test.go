@@ -487,6 +487,15 @@ func TestASearchIsAsShortAsItsTest(t *testing.T) {
 	})
 }
 
+func TestASimulatorThatEndsBeforeItsCallAccusesNoNode(t *testing.T) {
+	s := &simulators{t: t, program: os.Args[0], test: "TestASeedDeterminesWhatLibrariesDraw", call: "another call"}
+	plan := brief(t)
+	j := job{Test: trial.Test{Plan: plan.forSearch(t.Name())}, Dir: rundir.Directory(t.TempDir())}
+	if _, err := s.perform(t.Context(), plan, j); err == nil || !strings.Contains(err.Error(), "ended before this call") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
 func TestEachCallOfTestHasANameOfItsOwn(t *testing.T) {
 	names := []string{callOf(t), callOf(t)}
 	t.Run("subtest", func(t *testing.T) { names = append(names, callOf(t)) })

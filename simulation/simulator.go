@@ -61,15 +61,19 @@ func simulate(t *testing.T, plan *Plan, start func(*Node) (Server, error)) {
 	debug.SetGCPercent(400) // a seed allocates much and keeps little
 	jobs := make(chan job, 1)
 	go receiveJobs(search, jobs)
+	send := func(answer reply) {
+		if err := search.Send(answer); err != nil {
+			t.Fatalf("report a seed: %v", err) // the search has ended
+		}
+	}
+	send(reply{}) // From here on, only a node can end this process.
 	for j := range jobs {
 		answer := answerJob(t, plan, start, j)
 		if t.Failed() { // by a data race, or by a node that has the test
 			t.FailNow()
 		}
 		answer.IsLast = kept() > maxKept
-		if err := search.Send(answer); err != nil {
-			t.Fatalf("report a seed: %v", err) // the search has ended
-		}
+		send(answer)
 	}
 }
 
