@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func newConform(status *harness.Status) *cobra.Command {
@@ -98,17 +99,20 @@ func resolveConform(cmd *cobra.Command) (harness.Plan, error) {
 	return plan, checkPlatform(cmd, plan.Cluster)
 }
 
-// writeFinding prints a finding, and for a broken guarantee what it requires.
+// writeFinding prints a finding, and for a broken guarantee what it requires and where its report is.
 func writeFinding(cmd *cobra.Command, f conform.Finding) {
 	outcome := string(f.Outcome)
 	if f.Outcome == conform.Broken || f.Outcome == conform.Warning {
 		outcome = strings.ToUpper(outcome)
 	}
-	text := fmt.Sprintf("%-8s  %-21s  %s\n", outcome, f.Guarantee, f.Seen)
+	rows := [][]string{{outcome, f.Guarantee, f.Seen}}
 	if f.Outcome == conform.Broken {
-		text += fmt.Sprintf("%-8s  %-21s  required: %s\n", "", "", f.Meaning)
+		rows = append(rows, []string{"", "", "required: " + f.Meaning})
 	}
-	_ = printResult(cmd.OutOrStdout(), text) // the summary after it reports an error
+	if f.Report != "" {
+		rows = append(rows, []string{"", "", "report: " + f.Report})
+	}
+	_ = printResult(cmd.OutOrStdout(), reports.Table(rows, 8, 21)) // the summary after it reports an error
 	if f.Lines != "" {
 		// YAML must not be wrapped.
 		_, _ = fmt.Fprint(cmd.OutOrStdout(), "\nReplace these lists in the system file, and run checker conform again:\n\n",

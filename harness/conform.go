@@ -10,67 +10,137 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/conventions"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// Conform starts the system of a plan without faults and tests its adapter. It calls report with each finding. An error
-// means that the system could not be tested.
+// Conform starts the system of a plan and tests its adapter. It calls report with each finding. An error means that the
+// system could not be tested.
 func Conform(
 	ctx context.Context, plan Plan, out io.Writer, report func(conform.Finding),
 ) (findings []conform.Finding, err error) {
 	plan.Nemesis, plan.Schedule = []string{"none"}, ""
+	plan.Runs = cmp.Or(plan.Runs, DefaultPlan().Runs)
 	resolved, err := resolveToRun(&plan)
 	if err != nil {
 		return nil, err
 	}
-	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(r *run, d *deploy.Deployment) (err error) {
-		var learner conventions.Learner
-		ctx := learner.Watch(ctx)
-		err = r.deploy(ctx, d, nemesis.Schedule{Seed: r.plan.Seed})
+	add := func(f conform.Finding) {
+		f.Seen = strings.Join(strings.Fields(f.Seen), " ")
+		f = mask.Record(f)
+		findings = append(findings, f)
+		report(f)
+	}
+	var learner conventions.Learner
+	watched := learner.Watch(ctx)
+	var earlier []conform.Finding
+	err = RunOptions{Out: out}.withDeployment(watched, *resolved, func(r *run, d *deploy.Deployment) (err error) {
+		err = r.deploy(watched, d, nemesis.Schedule{Seed: r.plan.Seed})
 		if err == nil {
-			r.survey(ctx, d, &learner)
-			findings, err = r.conform(ctx, d, report)
-		}
-		if err != nil || slices.ContainsFunc(findings, func(f conform.Finding) bool { return f.Outcome == conform.Broken }) {
-			dir := r.saveLogs(ctx, d, cmp.Or(plan.Runs, DefaultPlan().Runs))
-			if dir != "" && err != nil {
-				err = fmt.Errorf("%w\nthe complete logs are in %s", err, dir)
-			} else if dir != "" {
-				r.progress.Say("the logs of the nodes are in %s", dir)
-			}
-		}
-		if !r.plan.HasSystemFile() {
-			return err
+			r.survey(watched, d, &learner)
+			earlier, err = r.conform(watched, d, add)
 		}
 		// The failovers have changed the fields that describe a node. And a cluster that does not seem to serve may only
 		// lack a rule for its answers.
 		failed, hasFailed := errors.AsType[*launch.NodeError](err)
 		isUnserved := errors.Is(err, context.DeadlineExceeded) || hasFailed && failed.Node == ""
 		if err == nil && len(r.plan.system.file.Client.Reads) > 0 || isUnserved {
-			r.survey(ctx, d, &learner)
+			r.survey(watched, d, &learner)
 		}
-		if finding := r.findingOfConventions(&learner); err == nil && learner.HasAnswers() || finding.Lines != "" {
-			report(finding)
-			findings = append(findings, finding)
+		if err != nil || slices.ContainsFunc(earlier, func(f conform.Finding) bool { return f.Outcome == conform.Broken }) {
+			dir := r.saveLogs(ctx, d, plan.Runs)
+			if dir != "" && err != nil {
+				err = fmt.Errorf("%w\nthe complete logs are in %s", err, dir)
+			} else if dir != "" {
+				r.progress.Say("the logs of the nodes are in %s", dir)
+			}
 		}
 		return err
 	})
-	if err != nil {
+	if err == nil {
+		err = resolved.conformInRuns(watched, earlier, add)
+	}
+	if !resolved.HasSystemFile() {
 		return findings, err
 	}
-	ofChecks, err := resolved.conformChecks(ctx, report)
-	return append(findings, ofChecks...), err
+	if f := resolved.findingOfConventions(&learner); err == nil && learner.HasAnswers() || f.Lines != "" {
+		add(f)
+	}
+	return findings, err
+}
+
+// conformInRuns tests the guarantees that need runs of their own. Only the run of a broken script is kept.
+func (p *resolvedPlan) conformInRuns(ctx context.Context, earlier []conform.Finding, add func(conform.Finding)) error {
+	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
+	if err != nil {
+		return fmt.Errorf("create a temporary run directory: %w", err)
+	}
+	defer func() { _ = dir.Remove() }() // checker clean removes what remains
+	plan := p.Plan
+	plan.Runs = dir.Path
+	err = conform.Play(ctx, earlier, func(script string) (conform.Played, error) {
+		return playScript(ctx, plan, script, p.Runs)
+	}, add)
+	if err != nil || len(p.system.file.Checks) == 0 {
+		return err
+	}
+	return conformChecks(ctx, plan, add)
+}
+
+// playScript runs a script on the system of a plan, whatever else that plan has for other commands.
+func playScript(ctx context.Context, plan Plan, script, usersRuns string) (conform.Played, error) {
+	plan.Name = "conform-" + script
+	if plan.Workload != plan.DefaultWorkload() {
+		plan.Workload = plan.DefaultWorkload()
+		plan.Consistency = ""
+	}
+	plan.TimeLimit = DefaultPlan().TimeLimit
+	plan.StopOnViolation = false
+	plan.UpgradeTo = ""
+	plan.Preload = 0
+	plan.ProbeFaults = nil
+	faults := &schedule.Schedule{Script: &schedule.Script{Rule: script}}
+	run, err := RunOptions{Faults: faults, Installed: true, OmitReports: true}.Run(ctx, plan)
+	if unfit, isUnfit := errors.AsType[*UsageError](err); isUnfit {
+		return conform.Played{Headline: unfit.Reason}, nil
+	}
+	if err != nil {
+		return conform.Played{}, err
+	}
+	keep := func() (string, error) { return keepRun(Directory(run.Report.Dir), usersRuns) }
+	return conform.Played{History: run.Report.History, Headline: run.Judgement.Headline, Keep: keep}, nil
+}
+
+// keepRun copies a temporary run to a directory of runs, and returns the path of its report.
+func keepRun(temporary Directory, runs string) (report string, err error) {
+	plan, err := plans.Load(temporary.Plan())
+	if err != nil {
+		return "", err
+	}
+	plan.Runs = runs
+	dir, err := rundir.Create(runs, plan.Name, time.Now())
+	if err != nil {
+		return "", err
+	}
+	if err := errors.Join(os.CopyFS(string(dir), os.DirFS(string(temporary))), SavePlan(&plan, dir.Plan())); err != nil {
+		return "", fmt.Errorf("keep the run of %s: %w", plan.Name, err)
+	}
+	_, _, err = Redraw(dir)
+	return dir.Report(), err
 }
 
 // survey shows a learner how the nodes answer the requests of a system file.
@@ -81,13 +151,13 @@ func (r *run) survey(ctx context.Context, d *deploy.Deployment, learner *convent
 }
 
 // findingOfConventions returns the lines that the system file lacks. They are guesses, so they are only a warning.
-func (r *run) findingOfConventions(learner *conventions.Learner) conform.Finding {
+func (p *resolvedPlan) findingOfConventions(learner *conventions.Learner) conform.Finding {
 	finding := conform.Finding{
 		Guarantee: "conventions",
 		Meaning:   "the file describes a follower's refusal, errors that look like a success, and the fields of a node",
 		Outcome:   conform.Kept, Seen: "no answer has suggested a further line for the file",
 	}
-	switch lines, err := learner.Lines(r.plan.system.file); {
+	switch lines, err := learner.Lines(p.system.file); {
 	case err != nil:
 		finding.Outcome = conform.Untested
 		finding.Seen = err.Error()
@@ -96,7 +166,7 @@ func (r *run) findingOfConventions(learner *conventions.Learner) conform.Finding
 		finding.Seen = "the answers suggest lines that the file lacks"
 		finding.Lines = lines
 	}
-	return mask.Record(finding)
+	return finding
 }
 
 // saveLogs saves the logs of a cluster that did not start or that has broken a guarantee, because a message has only
@@ -147,7 +217,7 @@ func (r *run) conform(
 	if !consistency.Linearizable.Implies(model) || model == consistency.Linearizable { // none, or one of transactions
 		model = ""
 	}
-	findings, err := conform.Check(ctx, conform.Target{
+	return conform.Check(ctx, conform.Target{
 		Model:  model,
 		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Starter.Serves, Status: status, Linked: d.Controller.Linked,
 		Limit:     r.plan.ReadyLimit,
@@ -155,15 +225,5 @@ func (r *run) conform(
 		Described: r.plan.HasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
 		Swapless: r.plan.isSwapless(),
 		Log:      func(ctx context.Context, node string, each func(string)) { d.LogReader(node)(ctx, each) },
-		Block: func(ctx context.Context, pairs []faultspec.Pair) error {
-			_, err := d.Controller.Block(ctx, pairs)
-			return err
-		},
-		Signal: func(ctx context.Context, node, signal string) error {
-			_, err := d.Controller.Signal(ctx, node, d.Process(node).Name, signal)
-			return err
-		},
-		Start: func(ctx context.Context, node string) error { return d.Controller.Start(ctx, node, d.Process(node)) },
-	}, func(f conform.Finding) { report(mask.Record(f)) })
-	return mask.Record(findings), err
+	}, report)
 }

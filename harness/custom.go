@@ -2,18 +2,14 @@ package harness
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/customfault"
 	"github.com/capsize-raft/capsize/internal/run/ownchecks"
@@ -86,22 +82,12 @@ func (p *resolvedPlan) addedCheckers(dir Directory) []checkers.Checker {
 }
 
 // conformChecks tests the checks of the system file on a short run without faults.
-func (p resolvedPlan) conformChecks(ctx context.Context, report func(conform.Finding)) ([]conform.Finding, error) {
-	if len(p.system.file.Checks) == 0 {
-		return nil, nil
-	}
-	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
+func conformChecks(ctx context.Context, plan Plan, report func(conform.Finding)) error {
+	plan.TimeLimit = 2 * time.Second
+	run, err := RunOptions{Installed: true, OmitReports: true}.Run(ctx, plan)
 	if err != nil {
-		return nil, fmt.Errorf("create a temporary run directory: %w", err)
+		return err
 	}
-	defer func() { _ = dir.Remove() }() // checker clean removes what remains
-	p.Runs = dir.Path
-	p.TimeLimit = 2 * time.Second
-	run, err := RunOptions{Installed: true, OmitReports: true}.Run(ctx, p.Plan)
-	if err != nil {
-		return nil, err
-	}
-	var findings []conform.Finding
 	for _, result := range run.Judgement.Results {
 		if !strings.HasPrefix(result.Checker, ownchecks.Prefix) {
 			continue
@@ -113,8 +99,7 @@ func (p resolvedPlan) conformChecks(ctx context.Context, report func(conform.Fin
 		if result.Verdict != checkers.Valid {
 			finding.Outcome = conform.Broken
 		}
-		findings = append(findings, finding)
 		report(finding)
 	}
-	return findings, ctx.Err()
+	return ctx.Err()
 }

@@ -3,6 +3,7 @@
 //
 // Each kind of result is a document, which says what its reports contain. Each format has one writer for all kinds:
 // [WriteText], [WriteBrief], [WriteSummary], [WriteJUnit], [WriteAnnotations], [WriteMessage] and [WriteHTML].
+// [Table] aligns the rows of these texts, and of the commands whose result is only a list.
 //
 // The names, values, errors and log lines of a run are untrusted: they come from a system that is being broken on
 // purpose. No writer lets them become markup, script, a link or a control sequence of a terminal. What is obviously

@@ -3,7 +3,10 @@ package reports
 import (
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -27,6 +30,26 @@ func WriteBrief[R Tested](w io.Writer, result R, colour bool) error {
 	t.items(fields)
 	_, err := io.WriteString(w, t.String())
 	return err
+}
+
+// Table returns rows whose cells are aligned in columns. Each row is one line that cannot control the terminal. The
+// first columns have at least the given widths, so that a caller can print each row as soon as it has it.
+func Table(rows [][]string, widths ...int) string {
+	widest := maps.Collect(slices.All(widths))
+	for _, row := range rows {
+		for i, cell := range row[:max(len(row)-1, 0)] {
+			widest[i] = max(widest[i], utf8.RuneCountInString(cell))
+		}
+	}
+	t := new(terminal)
+	for _, row := range rows {
+		var line strings.Builder
+		for i, cell := range row {
+			fmt.Fprintf(&line, "%-*s  ", widest[i], strings.ReplaceAll(cell, "\n", " "))
+		}
+		t.line("%s", verbatim(strings.TrimRight(line.String(), " ")))
+	}
+	return t.String()
 }
 
 // terminal gathers a text for a person.

@@ -60,7 +60,7 @@ var mayImport = map[string][]string{
 	"results":         {"script/checklist", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "checkers", "histories"},
 	"reports/publish": {"reports", "results", "run/rundir", "nemesis/schedule"},
 	"run":             {"script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"run/conform":     {"run", "workloads", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"run/conform":     {"run", "script", "workloads", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"script":          {"run/clientloop", "run/clock", "run/evidence", "run/follow", "run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
 
 	"systems":   {"raftnode/kv", "clusters", "histories"},

@@ -110,10 +110,12 @@ func (d *Deployment) endTraces(ctx context.Context) error {
 	})
 }
 
-// Try performs one step on a cluster without clients, and heals it at once. It returns the events of the step, its
-// probes and the exits of nodes, or else why the fault is not supported. The fault add needs a removed node, so it is
-// tried as a removal after which the node joins as a voter.
-func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error) {
+// Try performs one step on a cluster without clients, calls meanwhile if that is not nil, and heals the step. It
+// returns the events of the step, its probes and the exits of nodes, or else why the fault is not supported. The fault
+// add needs a removed node, so it is tried as a removal after which the node joins as a voter.
+func (d *Deployment) Try(
+	ctx context.Context, step schedule.Step, meanwhile func(),
+) (events []histories.Event, lack string, err error) {
 	step.Duration = time.Millisecond
 	about := step.About()
 	if support := d.survey.Support(about, about.WithDefaults(step.Params)); !support.Works {
@@ -126,6 +128,7 @@ func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []hist
 	}
 	config.Schedule.Steps = []schedule.Step{step}
 	config.Say = nil
+	config.Log = holdingLog{config.Log, meanwhile}
 	if err := d.installTools(ctx, config.Schedule); err != nil {
 		return nil, "", err
 	}
@@ -140,6 +143,20 @@ func (d *Deployment) Try(ctx context.Context, step schedule.Step) (events []hist
 	mu.Lock()
 	defer mu.Unlock()
 	return slices.Clone(events), "", err
+}
+
+// holdingLog keeps a fault active during a call, because a step goes on only when its effect has been recorded.
+type holdingLog struct {
+	nemesis.Log
+	meanwhile func()
+}
+
+func (l holdingLog) Record(e histories.Event) histories.Event {
+	e = l.Log.Record(e)
+	if l.meanwhile != nil && e.Fault != nil && e.Fault.Phase == histories.TookEffect {
+		l.meanwhile()
+	}
+	return e
 }
 
 // withoutLearners makes a node that joins a voter at once.

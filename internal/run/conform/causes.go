@@ -2,6 +2,7 @@ package conform
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -32,42 +33,47 @@ var breaksToo = map[string][]string{
 	"leader-and-term":     {"new-leader", "log-indexes"},
 	"time-out-is-unknown": {"paused-leader"},
 	listGuarantee:         {"demote", "remove", "replace"},
+	"restart":             {"fail-is-final"},
 	dataGuarantee:         {"fail-is-final", "data-is-reached"},
 }
 
-// test tests a guarantee after those of the earlier findings. It is untested if one of them explains why it fails.
-func (b *bench) test(ctx context.Context, g guarantee, earlier []Finding) (Outcome, string) {
-	if b.outage != "" {
-		return result(Untested, "the cluster has not served since the test of %s", b.outage)
+// test tests a guarantee after those of the earlier findings.
+func (b *bench) test(ctx context.Context, g guarantee, earlier []Finding) Finding {
+	f := Finding{Guarantee: g.name, Meaning: g.meaning, Outcome: Untested}
+	role := b.roleOf(g.name)
+	switch {
+	case b.outage != "":
+		f.Seen = "the cluster has not served since the test of " + b.outage
+	case g.name == readsGuarantee && b.Model != "":
+		f.Seen = fmt.Sprintf("the system promises only %s consistency", b.Model)
+		f.explains = breaksToo[role]
+	case b.Swapless && slices.Contains(ofSwaps, g.name):
+		f.Seen = "the system file has neither `cas` nor `swaps: true`"
+	default:
+		f.Outcome, f.Seen = g.test(ctx, b)
 	}
-	if g.name == readsGuarantee && b.Model != "" {
-		return result(Untested, "the system promises only %s consistency", b.Model)
+	if f.Outcome != Broken {
+		return f
 	}
-	if b.Swapless && slices.Contains(ofSwaps, g.name) {
-		return result(Untested, "the system file has neither `cas` nor `swaps: true`")
-	}
-	outcome, seen := g.test(ctx, b)
-	if outcome != Broken {
-		return outcome, seen
-	}
+	f.explains = breaksToo[role]
 	if b.isSilent {
 		b.outage = g.name
 	}
 	if g.name == dataGuarantee && b.Described && b.Storage == nil {
-		b.losesData = true
-		return result(Untested, "a system file without `data` claims no durability; %s", seen)
+		f.Outcome, f.Seen = result(Untested, "a system file without `data` claims no durability; %s", f.Seen)
 	}
-	if b.isSilent {
-		return outcome, seen
+	if !b.isSilent {
+		f.blame(role, earlier)
 	}
-	for _, cause := range earlier {
-		lacks := cause.Outcome == Broken || cause.Guarantee == readsGuarantee && b.Model != "" ||
-			cause.Guarantee == dataGuarantee && b.losesData
-		if lacks && slices.Contains(breaksToo[b.roleOf(cause.Guarantee)], b.roleOf(g.name)) {
-			return result(Untested, "its test needs %s, and fails without it: %s", cause.Guarantee, seen)
-		}
+	return f
+}
+
+// blame makes a broken guarantee untested if an earlier finding explains that. role is its name in [breaksToo].
+func (f *Finding) blame(role string, earlier []Finding) {
+	at := slices.IndexFunc(earlier, func(cause Finding) bool { return slices.Contains(cause.explains, role) })
+	if f.Outcome == Broken && at >= 0 {
+		f.Outcome, f.Seen = result(Untested, "its test needs %s, and fails without it: %s", earlier[at].Guarantee, f.Seen)
 	}
-	return outcome, seen
 }
 
 // roleOf returns the name of a guarantee in [breaksToo].
@@ -99,7 +105,7 @@ func readiness(ctx context.Context, b *bench) (Outcome, string) {
 	can := systems.CapabilitiesOf(b.System)
 	node := b.Cluster.Nodes()[0]
 	var restarted time.Time
-	outcome, seen := b.whileDown(ctx, []string{node}, func() (Outcome, string) {
+	outcome, seen := b.under(ctx, "kill", []string{node}, func() (Outcome, string) {
 		defer func() { restarted = time.Now() }()
 		if can.Starting != nil {
 			can.Starting(node) // so that it is asked again

@@ -26,7 +26,7 @@ func TestANodeThatIsDownMustNotBeReady(t *testing.T) {
 	for want, whileDown := range map[Outcome]error{Kept: errors.New("connection refused"), Broken: nil} {
 		s := newStore(t, "")
 		b := &bench{
-			System: asked{ready: func() error { return whileDown }}, Cluster: s, Signal: s.signal, Start: s.start,
+			System: asked{ready: func() error { return whileDown }}, Cluster: s, Try: s.try,
 			Limit: time.Minute, Serves: func(context.Context, string) error { return nil }}
 		if outcome, seen := readiness(t.Context(), b); outcome != want {
 			t.Errorf("%s, want %s: %s", outcome, want, seen)
@@ -50,8 +50,8 @@ func TestASystemWithoutSwapsIsSentNone(t *testing.T) {
 		for swapless, want := range map[bool]Outcome{true: Untested, false: Kept} {
 			g := guarantee{name: name, test: func(context.Context, *bench) (Outcome, string) { return Kept, "" }}
 			b := &bench{Swapless: swapless}
-			if outcome, seen := b.test(t.Context(), g, nil); outcome != want {
-				t.Errorf("%s is %s, want %s: %s", name, outcome, want, seen)
+			if f := b.test(t.Context(), g, nil); f.Outcome != want {
+				t.Errorf("%s is %s, want %s: %s", name, f.Outcome, want, f.Seen)
 			}
 		}
 	}

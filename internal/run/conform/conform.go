@@ -1,6 +1,9 @@
-// Package conform tests an adapter on a cluster without faults. A run's verdict is meaningful only
-// if the adapter is correct: a client that reports a timeout as a failure, or sends a request
-// twice, makes a correct system look inconsistent.
+// Package conform tests an adapter. A run's verdict is meaningful only if the adapter is correct: a client that reports
+// a timeout as a failure, or sends a request twice, makes a correct system look inconsistent.
+//
+// [Check] sends single requests to one cluster, and lets the nemesis perform single steps there. [Play] tests what the
+// clients report while the leader fails. That takes many requests, so each of its guarantees is a script in an ordinary
+// run, with a history and a report.
 package conform
 
 import (
@@ -8,14 +11,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -27,11 +28,6 @@ import (
 type Target struct {
 	System  systems.System
 	Cluster clusters.Cluster
-	// Signal sends "kill", "term", "stop" or "cont" to a node's process, and returns when the signal took effect.
-	Signal func(ctx context.Context, node, signal string) error
-	Start  func(ctx context.Context, node string) error // starts a node whose process has exited
-	// Block cuts exactly these pairs of nodes, and heals all others. Nil: the cluster cannot do that.
-	Block func(ctx context.Context, pairs []faultspec.Pair) error
 	// Status asks a node for its role and term. Nil: the system does not report them.
 	Status func(ctx context.Context, node string) (histories.Status, error)
 	// Linked reports whether a node has connected to another through a link, which partitions cut.
@@ -53,9 +49,9 @@ type Target struct {
 	Log func(ctx context.Context, node string, each func(line string))
 	// Storage reports where a node has written. Nil: the nodes have no data directory.
 	Storage func(ctx context.Context, node string) (histories.Storage, error)
-	// Try performs one step of a fault, and returns the events that it has caused, or what the system lacks for it. Nil:
-	// the cluster cannot do that.
-	Try func(ctx context.Context, step schedule.Step) (events []histories.Event, lack string, err error)
+	// Try performs one step of a fault, and returns the events that it has caused, or what the system lacks for it. It
+	// calls meanwhile before it heals the fault, unless that is nil or the fault has not taken effect.
+	Try func(ctx context.Context, step schedule.Step, meanwhile func()) (events []histories.Event, lack string, err error)
 	// Described is true for the system of a file, whose maintenance and changes of the members are then tested too.
 	Described bool
 	// AmbiguousFollowers is true if followers answer writes with an error that does not prove a failure.
@@ -81,6 +77,11 @@ type Finding struct {
 	Seen      string  `json:"seen"`
 	// Lines is YAML that the system file lacks. Each of its lists replaces that of the file.
 	Lines string `json:"lines,omitempty"`
+	// Report is the page of the run that has broken the guarantee. It is empty unless a script has tested it.
+	Report string `json:"report,omitempty" mask:"-"`
+
+	// explains has the later guarantees whose tests cannot pass, because the system lacks this one.
+	explains []string
 }
 
 // guarantee is a guarantee of an adapter, with its test.
@@ -119,19 +120,13 @@ var withFaults = []guarantee{
 	{
 		"refused-is-fail", "a request that could not be sent, because the node is down, is a definite failure", refusedIsFail,
 	},
-	{
-		"fail-is-final", "a definite failure has no effect, and an acknowledged write is not lost, also when the leader " +
-			"is killed", failIsFinal,
-	},
-	{"paused-leader", "a definite failure has no effect, also when the leader is paused", failAfterPause},
-	{"isolated-leader", "a definite failure has no effect, also when the leader is isolated", failAfterIsolation},
 	{"new-leader", "after the leader is killed, another node reports that it leads", newLeader},
 	{"data-is-reached", "a node keeps its state in the directory that disk faults reach", dataIsReached},
-	{"orderly-end", "a node exits within 5 s of SIGTERM", orderlyEnd},
+	{"orderly-end", "a node exits within 5 s of SIGTERM, because a SIGKILL can truncate its log", orderlyEnd},
 	{"groups-are-declared", "the adapter describes every Raft group of a node", groupsAreDeclared},
 }
 
-// Check tests every guarantee and calls report with each finding.
+// Check tests the guarantees that are no scripts, and calls report with each finding.
 func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding, error) {
 	relays := newRelays(target.Cluster)
 	defer relays.close()
@@ -155,12 +150,10 @@ func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding,
 		all = append(all, ofReadiness)
 	}
 	for _, g := range slices.Concat(all, describedOf(&target), changesOf(&target), emergenciesOf(&target)) {
-		outcome, seen := b.test(ctx, g, findings)
+		finding := b.test(ctx, g, findings)
 		if err := ctx.Err(); err != nil {
 			return findings, err
 		}
-		seen = strings.Join(strings.Fields(seen), " ")
-		finding := Finding{Guarantee: g.name, Meaning: g.meaning, Outcome: outcome, Seen: seen}
 		findings = append(findings, finding)
 		report(finding)
 	}
@@ -184,9 +177,8 @@ type bench struct {
 	keys         int
 	values       int64
 
-	losesData bool   // at a restart of all nodes, as its system file allows
-	isSilent  bool   // a node did not serve when all were last waited for
-	outage    string // the guarantee whose test has left the cluster so; empty: none
+	isSilent bool   // a node did not serve when all were last waited for
+	outage   string // the guarantee whose test has left the cluster so; empty: none
 }
 
 // key returns an unused key, unless the system has fixed ones.
@@ -221,11 +213,7 @@ func (b *bench) openIn(cluster clusters.Cluster, node string) (client, error) {
 func (c client) close() { _ = c.Close() } // nothing is lost with a connection
 
 func (c client) put(ctx context.Context, key string, value int64) (histories.Reply, error) {
-	return c.putWithin(ctx, operationLimit, key, value)
-}
-
-func (c client) putWithin(ctx context.Context, limit time.Duration, key string, value int64) (histories.Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, operationLimit)
 	defer cancel()
 	return c.marks.Write(ctx, c.leaderClient, key, value)
 }

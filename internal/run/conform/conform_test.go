@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,8 +20,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/systems/command"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -36,6 +36,7 @@ type store struct {
 	keys  map[string]string
 	nodes map[string]*node
 	kills int
+	cuts  atomic.Int32
 }
 
 type node struct {
@@ -84,7 +85,11 @@ func newStore(t *testing.T, bug string) *store {
 		if err := n.start(); err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = n.server.Close() })
+		t.Cleanup(func() {
+			if n.server != nil {
+				_ = n.server.Close()
+			}
+		})
 	}
 	return s
 }
@@ -158,7 +163,7 @@ func (s *store) Links(string) []clusters.Link {
 }
 func (s *store) Close(context.Context) error { return nil }
 
-func (s *store) signal(_ context.Context, name, signal string) error {
+func (s *store) signal(name, signal string) error {
 	n := s.nodes[name]
 	switch signal {
 	case "stop":
@@ -177,23 +182,55 @@ func (s *store) signal(_ context.Context, name, signal string) error {
 		if s.bug == "forgets" {
 			clear(s.keys)
 		}
+		if s.bug == "loses writes at a kill" { // but only those of a script
+			maps.DeleteFunc(s.keys, func(key, _ string) bool { return strings.HasPrefix(key, "k") })
+		}
 		return err
 	}
 	return nil
 }
 
-// block cuts off a node that hears neither n2 nor n3.
-func (s *store) block(_ context.Context, pairs []faultspec.Pair) error {
-	for name, n := range s.nodes {
-		n.away.Store(slices.Contains(pairs, faultspec.Pair{From: "n2", To: name}) && slices.Contains(pairs, faultspec.Pair{From: "n3", To: name}))
+// inject begins a step like a nemesis, and returns the function that heals it. A partition deposes the node that no
+// longer hears the others.
+func (s *store) inject(step schedule.Step) (heal func() error, err error) {
+	if pairs := step.Params["pairs"]; pairs != "" {
+		s.nodes["n1"].away.Store(true)
+		s.cuts.Add(1)
+		return func() error {
+			s.nodes["n1"].away.Store(s.cuts.Add(-1) > 0)
+			return nil
+		}, nil
 	}
-	return nil
+	targets := strings.Split(step.Target, ",")
+	for _, name := range targets {
+		err = errors.Join(err, s.signal(name, map[bool]string{true: "stop"}[step.Fault == "pause"]))
+	}
+	return func() (err error) {
+		for _, name := range targets {
+			err = errors.Join(err, s.resume(name, step.Fault))
+		}
+		return err
+	}, err
 }
 
-func (s *store) start(_ context.Context, name string) error {
+func (s *store) resume(name, fault string) error {
+	if fault == "pause" {
+		return s.signal(name, "cont")
+	}
+	if s.bug == "stays locked" {
+		return errors.New(name + " does not start")
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.nodes[name].start()
+}
+
+// try is [Target].Try.
+func (s *store) try(_ context.Context, step schedule.Step, meanwhile func()) ([]histories.Event, string, error) {
+	heal, err := s.inject(step)
+	meanwhile()
+	effect := histories.Event{Fault: &histories.Fault{Phase: histories.TookEffect, Proof: []string{"done"}}}
+	return []histories.Event{effect}, "", errors.Join(err, heal())
 }
 
 // adapter is a system whose clients have a bug.
@@ -284,7 +321,8 @@ func (f *faulty) Put(ctx context.Context, key string, value int64) (histories.Re
 	return reply, err
 }
 
-func check(t *testing.T, bug string) map[string]Finding {
+// newAdapter returns a new store with its adapter, of which one has a bug.
+func newAdapter(t *testing.T, bug string) *adapter {
 	t.Helper()
 	s := newStore(t, bug)
 	text := file
@@ -299,20 +337,22 @@ func check(t *testing.T, bug string) map[string]Finding {
 	if err != nil {
 		t.Fatal(err)
 	}
-	status := systems.CapabilitiesOf(described).Status
-	if status == nil {
-		t.Fatal("the file describes a status, and the system reports none")
-	}
-	system := &adapter{described, bug, s}
-	start := s.start
-	if bug == "stays locked" {
-		start = func(context.Context, string) error { return nil }
-		defer func() { _ = s.start(t.Context(), "n1") }() // the store is closed with all its nodes
-	}
+	return &adapter{described, bug, s}
+}
+
+func (a *adapter) status(ctx context.Context, node string) (histories.Status, error) {
+	return systems.CapabilitiesOf(a.System).Status(ctx, a.store, node)
+}
+
+func check(t *testing.T, bug string) map[string]Finding {
+	t.Helper()
+	system := newAdapter(t, bug)
+	s := system.store
+	found := make(map[string]Finding)
+	report := func(f Finding) { found[f.Guarantee] = f }
 	findings, err := Check(context.Background(), Target{
-		System: system, Cluster: s, Signal: s.signal, Start: start, Block: s.block, Limit: 5 * time.Second,
+		System: system, Cluster: s, Try: s.try, Status: system.status, Limit: 5 * time.Second,
 		Linked: func(context.Context) (bool, error) { return bug != "goes around its links", nil },
-		Status: func(ctx context.Context, node string) (histories.Status, error) { return status(ctx, s, node) },
 		Serves: func(ctx context.Context, node string) error {
 			kv, err := system.Open(s, node)
 			if err == nil {
@@ -320,13 +360,13 @@ func check(t *testing.T, bug string) map[string]Finding {
 			}
 			return err
 		},
-	}, func(Finding) {})
+	}, report)
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := make(map[string]Finding)
-	for _, f := range findings {
-		found[f.Guarantee] = f
+	play := func(script string) (Played, error) { return newAdapter(t, bug).play(t.Context(), script) }
+	if err := Play(t.Context(), findings, play, report); err != nil {
+		t.Fatal(err)
 	}
 	return found
 }
@@ -350,12 +390,13 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 		"sends again":                       {"one-request time-out-is-unknown", "Disable retries"},
 		"calls everything a failure":        {"one-request time-out-is-unknown", "the client reports a definite failure"},
 		"calls nothing a failure":           {"refused-is-fail", "reports an indeterminate result"},
-		"calls a lost leadership a failure": {"paused-leader isolated-leader", "took effect, but the client reported a definite failure: no answer rule matches: 503"},
+		"calls a lost leadership a failure": {writes, "took effect, but the client reported a definite failure: no answer rule matches: 503"},
 		"ignores its deadline":              {"time-out-is-unknown", "must respect its context"},
 		"goes around its links":             {"links-are-used", "addresses of .Dial"},
 		"forgets":                           {"data-stays", "store their data on disk"},
 		"has no rule for a missing key":     {"nothing-is-nil", "no answer rule matches: 404"},
-		"stays locked":                      {"restart", "after a restart of n1 the cluster does not serve"},
+		"loses writes at a kill":            {"fail-is-final", "but its value is lost"},
+		"stays locked":                      {"restart", "n1 does not start; the cluster does not serve"},
 	} {
 		test := func(t *testing.T) {
 			said := ""
@@ -365,6 +406,8 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 					t.Errorf("%s is %s: %s", name, f.Outcome, f.Seen)
 				} else if name == "compare-and-swap" && f.Outcome == Untested {
 					t.Errorf("the store has compare-and-swaps, but: %s", f.Seen)
+				} else if broken && (f.Report != "") != strings.Contains(writes, name) {
+					t.Errorf("%s has the report %q", name, f.Report)
 				} else if broken {
 					said += f.Seen + "\n"
 				}
@@ -390,7 +433,7 @@ func TestAnElectionBeforeTheLeaderIsKilledIsAwaited(t *testing.T) {
 		leader := map[bool]string{true: "n1", false: "n2"}[s.kills == 0]
 		return histories.Status{Role: map[bool]string{true: "leader"}[node == leader], Term: uint64(2 + s.kills)}, nil
 	}
-	b := &bench{Cluster: s, Signal: s.signal, Start: s.start, Serves: serves, Status: status, Limit: time.Minute}
+	b := &bench{Cluster: s, Try: s.try, Serves: serves, Status: status, Limit: time.Minute}
 	if outcome, seen := newLeader(t.Context(), b); outcome != Kept {
 		t.Errorf("%s: %s", outcome, seen)
 	}

@@ -38,6 +38,9 @@ func describedOf(target *Target) (all []guarantee) {
 	return all
 }
 
+// writers is the number of clients that race for a key.
+const writers = 8
+
 // swapIsAtomic finds a sequence that reads the expected value, and then writes without its version.
 func swapIsAtomic(ctx context.Context, b *bench) (Outcome, string) {
 	const races = 10
@@ -95,7 +98,7 @@ func stepsBeforeStop(ctx context.Context, b *bench) (Outcome, string) {
 	nodes := b.Cluster.Nodes()
 	last := nodes[len(nodes)-1:]
 	_, err := systems.CapabilitiesOf(b.System).Stopping(ctx, b.Cluster, last[0])
-	return b.whileDown(ctx, last, func() (Outcome, string) {
+	return b.under(ctx, "kill", last, func() (Outcome, string) {
 		if err != nil {
 			return result(Broken, "%s: %v", last[0], err)
 		}
@@ -105,21 +108,9 @@ func stepsBeforeStop(ctx context.Context, b *bench) (Outcome, string) {
 
 // tryFault performs a fault as a run does, and then heals it twice, as a run does after a failure or a restart.
 func (b *bench) tryFault(ctx context.Context, name string, inject systems.Fault) (Outcome, string) {
-	if b.Try == nil {
-		return Untested, "the cluster cannot inject faults"
-	}
 	node := b.Cluster.Nodes()[0]
-	events, lack, err := b.Try(ctx, schedule.Step{Fault: "custom", Target: node, Params: map[string]string{"name": name}})
-	if lack != "" {
-		return Untested, lack
-	}
-	outcome, seen := judgeStep(events, histories.TookEffect)
-	if err != nil {
-		outcome, seen = Broken, err.Error()
-	}
-	if err := b.waitReady(ctx); err != nil && outcome == Kept {
-		return result(Broken, "after heal the cluster does not serve requests: %v", err)
-	}
+	step := schedule.Step{Fault: "custom", Target: node, Params: map[string]string{"name": name}}
+	outcome, seen := b.try(ctx, step, histories.TookEffect, nil)
 	if outcome != Kept {
 		return outcome, seen
 	}

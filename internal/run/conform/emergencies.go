@@ -12,9 +12,6 @@ import (
 // emergenciesOf returns the guarantees of the emergencies that a system describes. They are tested last, because the
 // nodes may not serve afterwards.
 func emergenciesOf(target *Target) (all []guarantee) {
-	if target.Try == nil {
-		return nil
-	}
 	can := systems.CapabilitiesOf(target.System)
 	if can.Restore != nil {
 		meaning := "a cluster that is restored from a backup serves, and has the last write"
@@ -30,7 +27,7 @@ func emergenciesOf(target *Target) (all []guarantee) {
 // survives returns the test of the fault restore or rebuild.
 func survives(fault string) func(context.Context, *bench) (Outcome, string) {
 	return func(ctx context.Context, b *bench) (Outcome, string) {
-		events, lack, err := b.Try(ctx, schedule.Step{Fault: fault})
+		events, lack, err := b.Try(ctx, schedule.Step{Fault: fault}, nil)
 		switch {
 		case lack != "":
 			return Untested, lack

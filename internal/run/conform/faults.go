@@ -2,7 +2,6 @@ package conform
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,65 +10,100 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// The tests in this file stop, kill and restart nodes.
+// The tests in this file pause, kill and restart nodes.
 
 const (
-	deadline    = 500 * time.Millisecond // of an operation without an answer
-	slack       = 2 * time.Second        // for the client to return after the deadline, on a busy machine
-	sigtermTime = 5 * time.Second        // a run waits as long before it sends SIGKILL
+	deadline = 500 * time.Millisecond // of an operation without an answer
+	slack    = 2 * time.Second        // for the client to return after the deadline, on a busy machine
 )
 
-// timeoutIsUnknown stops all nodes, so that a client cannot fail over to another one.
+// try lets the nemesis perform a step, and waits until the cluster serves again. It returns the first failure, or else
+// the evidence of one phase.
+func (b *bench) try(ctx context.Context, step schedule.Step, telling histories.Phase, during func()) (Outcome, string) {
+	events, lack, err := b.Try(ctx, step, during)
+	if lack != "" {
+		return Untested, lack
+	}
+	outcome, seen := judgeStep(events, telling)
+	if err != nil {
+		outcome, seen = Broken, err.Error()
+	}
+	switch err := b.waitReady(ctx); {
+	case err == nil:
+		return outcome, seen
+	case outcome == Broken:
+		return result(Broken, "%s; the cluster does not serve requests: %v", seen, err)
+	default:
+		return result(Broken, "after the fault %s the cluster does not serve requests: %v", step.Fault, err)
+	}
+}
+
+// under returns the result of a test while some nodes have a fault, unless the fault or its healing fails.
+func (b *bench) under(
+	ctx context.Context, fault string, nodes []string, test func() (Outcome, string),
+) (outcome Outcome, seen string) {
+	step := schedule.Step{Fault: fault, Target: strings.Join(nodes, ",")}
+	if tried, why := b.try(ctx, step, histories.TookEffect, func() { outcome, seen = test() }); tried != Kept {
+		return tried, why
+	}
+	return outcome, seen
+}
+
+// restartNodes kills some nodes at once, and starts them again.
+func (b *bench) restartNodes(ctx context.Context, nodes ...string) (Outcome, string) {
+	return b.under(ctx, "kill", nodes, func() (Outcome, string) { return Kept, words.Plural(len(nodes), "node") })
+}
+
+// timeoutIsUnknown pauses all nodes, so that a client cannot fail over to another one.
 func timeoutIsUnknown(ctx context.Context, b *bench) (Outcome, string) {
-	return b.onFirstNode(ctx, func(c client, key string) (outcome Outcome, seen string, err error) {
+	return b.onFirstNode(ctx, func(c client, key string) (Outcome, string, error) {
 		if _, err := c.put(ctx, key, b.value()); err != nil { // opens the connection
 			return "", "", fmt.Errorf("put: %w", err)
 		}
 		var putting sync.WaitGroup
 		defer putting.Wait() // a client without a deadline returns when the nodes continue
-		defer func() { err = errors.Join(err, b.signalAll(ctx, "cont"), b.waitReady(ctx)) }()
-		if err := b.signalAll(ctx, "stop"); err != nil {
-			return "", "", err
-		}
-		limited, cancel := context.WithTimeout(ctx, deadline)
-		defer cancel()
-		started, value, returned := time.Now(), b.value(), make(chan error, 1)
-		putting.Go(func() {
-			_, err := b.marks.Write(limited, c.leaderClient, key, value)
-			returned <- err
+		outcome, seen := b.under(ctx, "pause", b.Cluster.Nodes(), func() (Outcome, string) {
+			limited, cancel := context.WithTimeout(ctx, deadline)
+			defer cancel()
+			value, returned := b.value(), make(chan error, 1)
+			putting.Go(func() {
+				_, err := b.marks.Write(limited, c.leaderClient, key, value)
+				returned <- err
+			})
+			return judgeTimeout(returned)
 		})
-		select {
-		case err = <-returned:
-		case <-time.After(deadline + slack):
-			return Broken, fmt.Sprintf("a put with a timeout of %s has not returned after %s: the client must respect its "+
-				"context", deadline, deadline+slack), nil
-		}
-		switch {
-		case err == nil:
-			return Broken, "a put was acknowledged while all nodes were stopped", nil
-		case histories.Outcome(err) == histories.Fail:
-			return Broken, fmt.Sprintf("a put timed out while all nodes were stopped, and the client reports a definite "+
-				"failure: %v. The nodes may still perform it when they continue", err), nil
-		}
-		return Kept, fmt.Sprintf("after %s: %v", time.Since(started).Round(time.Millisecond), err), nil
+		return outcome, seen, nil
 	})
 }
 
-// signalAll sends a signal to every node.
-func (b *bench) signalAll(ctx context.Context, signal string) error {
-	var problems []error
-	for _, node := range b.Cluster.Nodes() {
-		problems = append(problems, b.Signal(ctx, node, signal))
+// judgeTimeout waits for the result of a put that no node answers.
+func judgeTimeout(returned <-chan error) (Outcome, string) {
+	started := time.Now()
+	var err error
+	select {
+	case err = <-returned:
+	case <-time.After(deadline + slack):
+		return result(Broken, "a put with a timeout of %s has not returned after %s: the client must respect its context",
+			deadline, deadline+slack)
 	}
-	return errors.Join(problems...)
+	switch {
+	case err == nil:
+		return Broken, "a put was acknowledged while all nodes were stopped"
+	case histories.Outcome(err) == histories.Fail:
+		return result(Broken, "a put timed out while all nodes were stopped, and the client reports a definite "+
+			"failure: %v. The nodes may still perform it when they continue", err)
+	}
+	return result(Kept, "after %s: %v", time.Since(started).Round(time.Millisecond), err)
 }
 
 // refusedIsFail kills all nodes, so that a client cannot fail over to another one.
 func refusedIsFail(ctx context.Context, b *bench) (Outcome, string) {
 	node := b.Cluster.Nodes()[0]
-	return b.whileDown(ctx, b.Cluster.Nodes(), func() (Outcome, string) {
+	return b.under(ctx, "kill", b.Cluster.Nodes(), func() (Outcome, string) {
 		c, err := b.open(node)
 		if err != nil {
 			return result(Broken, "%v: it must be possible to create a client while its node is down", err)
@@ -94,29 +128,11 @@ func refusedIsFail(ctx context.Context, b *bench) (Outcome, string) {
 	})
 }
 
-// whileDown kills nodes, calls do, restarts the nodes, and waits until the cluster serves requests.
-func (b *bench) whileDown(ctx context.Context, nodes []string, do func() (Outcome, string)) (Outcome, string) {
-	for _, node := range nodes {
-		if err := b.Signal(ctx, node, "kill"); err != nil {
-			return result(Broken, "kill %s: %v", node, err)
-		}
-	}
-	outcome, seen := do()
-	var problems []error
-	for _, node := range nodes {
-		problems = append(problems, b.Start(ctx, node))
-	}
-	if err := errors.Join(append(problems, b.waitReady(ctx))...); err != nil {
-		return result(Broken, "after a restart of %s the cluster does not serve requests: %v", strings.Join(nodes, ", "), err)
-	}
-	return outcome, seen
-}
-
 func restart(ctx context.Context, b *bench) (Outcome, string) {
 	for _, node := range b.Cluster.Nodes() {
-		outcome, seen := b.whileDown(ctx, []string{node}, func() (Outcome, string) { return Kept, "" })
+		outcome, seen := b.restartNodes(ctx, node)
 		if outcome != Kept {
-			return outcome, seen
+			return outcome, node + ": " + seen
 		}
 	}
 	return Kept, "each node, one after the other"
@@ -136,9 +152,9 @@ func newLeader(ctx context.Context, b *bench) (Outcome, string) {
 			return "", "", err // the fault before this one may have caused an election
 		}
 		old, term := leaders[0].node, leaders[0].term
-		outcome, seen := b.whileDown(ctx, []string{old}, func() (Outcome, string) {
+		outcome, seen := b.under(ctx, "kill", []string{old}, func() (Outcome, string) {
 			killed := time.Now()
-			if node := b.awaitLeader(ctx, leaders[0], b.Limit); node != "" {
+			if node := b.awaitLeader(ctx, leaders[0]); node != "" {
 				return result(Kept, "%s led %s after the leader %s was killed", node,
 					time.Since(killed).Round(10*time.Millisecond), old)
 			}
@@ -151,8 +167,8 @@ func newLeader(ctx context.Context, b *bench) (Outcome, string) {
 
 // awaitLeader waits until another node than old reports that it leads its group, in a later term, and returns it;
 // empty: none did within the limit.
-func (b *bench) awaitLeader(ctx context.Context, old leadership, limit time.Duration) string {
-	for end := time.Now().Add(limit); time.Now().Before(end) && ctx.Err() == nil; wait.Sleep(ctx, retryInterval) {
+func (b *bench) awaitLeader(ctx context.Context, old leadership) string {
+	for end := time.Now().Add(b.Limit); time.Now().Before(end) && ctx.Err() == nil; wait.Sleep(ctx, retryInterval) {
 		for _, node := range b.Cluster.Nodes() {
 			if node == old.node {
 				continue
@@ -180,7 +196,7 @@ func dataStays(ctx context.Context, b *bench) (Outcome, string) {
 		if _, err := c.put(ctx, key, value); err != nil {
 			return "", "", fmt.Errorf("put: %w", err)
 		}
-		outcome, seen := b.whileDown(ctx, nodes, func() (Outcome, string) { return result(Kept, "%d nodes", len(nodes)) })
+		outcome, seen := b.restartNodes(ctx, nodes...)
 		if outcome != Kept {
 			return outcome, seen, nil
 		}
@@ -206,17 +222,8 @@ func dataStays(ctx context.Context, b *bench) (Outcome, string) {
 }
 
 func orderlyEnd(ctx context.Context, b *bench) (Outcome, string) {
-	node := b.Cluster.Nodes()[0]
-	limited, cancel := context.WithTimeout(ctx, sigtermTime)
-	defer cancel()
 	started := time.Now()
-	if err := b.Signal(limited, node, "term"); err != nil {
-		return result(Broken, "%s does not exit after SIGTERM: %v. Runs would send SIGKILL, which can truncate its log", node,
-			err)
-	}
-	took := time.Since(started)
-	if err := errors.Join(b.Start(ctx, node), b.waitReady(ctx)); err != nil {
-		return result(Broken, "after a restart of %s the cluster does not serve requests: %v", node, err)
-	}
-	return result(Kept, "after %s", took.Round(time.Millisecond))
+	return b.under(ctx, "term", b.Cluster.Nodes()[:1], func() (Outcome, string) {
+		return result(Kept, "after %s", time.Since(started).Round(time.Millisecond))
+	})
 }

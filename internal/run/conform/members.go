@@ -17,7 +17,7 @@ import (
 
 // changesOf returns the guarantees of the maintenance and of the changes of members and leader that a system describes.
 func changesOf(target *Target) (all []guarantee) {
-	if target.Try == nil || !target.Described {
+	if !target.Described {
 		return nil
 	}
 	can := systems.CapabilitiesOf(target.System)
@@ -132,22 +132,10 @@ func (b *bench) tryStep(ctx context.Context, step schedule.Step) (Outcome, strin
 		}
 		step.Target = follower
 	}
-	events, lack, err := b.Try(ctx, step)
-	switch {
-	case lack != "":
-		return Untested, lack
-	case err != nil:
-		return result(Broken, "%v", err)
-	}
-	telling := histories.TookEffect
 	if step.About().NeedsRemovedNode() { // It is tried as the end of a removal.
-		telling = histories.Healed
+		return b.try(ctx, step, histories.Healed, nil)
 	}
-	outcome, seen := judgeStep(events, telling)
-	if outcome == Broken {
-		_ = b.waitReady(ctx) // the later tests depend on whether the cluster still serves
-	}
-	return outcome, seen
+	return b.try(ctx, step, histories.TookEffect, nil)
 }
 
 // judgeStep reports the first failure among the events of one step, or else the evidence of one phase.

@@ -51,7 +51,7 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 		Status: func(ctx context.Context, node string) (histories.Status, error) {
 			return systems.CapabilitiesOf(system).Status(ctx, s, node)
 		},
-		Try: func(_ context.Context, step schedule.Step) ([]histories.Event, string, error) {
+		Try: func(_ context.Context, step schedule.Step, _ func()) ([]histories.Event, string, error) {
 			switch {
 			case step.Target == "n1":
 				t.Errorf("%s aims at the leader", step.Fault)

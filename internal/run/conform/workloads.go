@@ -99,7 +99,7 @@ func workloadSurvives(ctx context.Context, b *bench) (Outcome, string) {
 	if b.unfinished == nil {
 		return Untested, "the workload has performed no operation"
 	}
-	outcome, seen := b.whileDown(ctx, b.Cluster.Nodes(), func() (Outcome, string) { return Kept, "" })
+	outcome, seen := b.restartNodes(ctx, b.Cluster.Nodes()...)
 	if outcome != Kept {
 		return outcome, seen
 	}

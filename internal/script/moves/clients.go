@@ -116,12 +116,16 @@ func (s *Clients) writeFirst(leader string) {
 // Read reads the keys of the attempt at a node, whether or not their writes were acknowledged.
 func (s *Clients) Read(node string) {
 	s.core.announce(move{kind: reads})
+	s.readAll(node, s.keys[s.attempt.firstKey:])
+}
+
+// readAll reads some keys at a node, and returns the requests.
+func (s *Clients) readAll(node string, keys []int64) []*request {
 	s.core.tell("the keys are read at %s", s.nodes.frontOf(node))
 	if s.core.cluster.Marks.SharesKey() {
-		s.drain(node)
-		return
+		return s.drain(node)
 	}
-	s.completeAll(read, node, s.keys[s.attempt.firstKey:])
+	return s.completeAll(read, node, keys)
 }
 
 // thoroughEvery is the distance between the new keys that [Clients.ReadThoroughly] reads. A larger one
@@ -143,17 +147,20 @@ func (s *Clients) ReadThoroughly(node string) {
 
 // drain dequeues from the shared queue until it is empty. The number of requests is bounded by the number of writes,
 // because a broken queue might never become empty.
-func (s *Clients) drain(node string) {
-	// The queue has at most one element for each used key. One more batch has a read that finds it empty.
-	maxBatches := s.usedKeys/batchSize + 1
+func (s *Clients) drain(node string) (all []*request) {
+	// The queue has one element for each used key at most, and those of the probes that wait until a node serves.
+	const maxProbes = 1000
+	maxBatches := (s.usedKeys + maxProbes) / batchSize
 	for range maxBatches {
 		// All keys share the queue, so it does not matter which ones the reads name.
 		requests := s.completeAll(read, node, make([]int64, batchSize))
+		all = append(all, requests...)
 		gotNothing := func(r *request) bool { return !r.succeeded() || r.result.Output.IsNil() }
 		if !s.core.isActive() || slices.ContainsFunc(requests, gotNothing) {
-			return
+			break
 		}
 	}
+	return all
 }
 
 // Glance sends the reads of [Clients.Read] all at once, and waits only briefly for their answers.

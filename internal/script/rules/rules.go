@@ -101,13 +101,13 @@ func withTopic(topic string, rules []Rule) []Rule {
 // byName returns every script by its name.
 var byName = sync.OnceValue(func() map[string]Rule {
 	named := make(map[string]Rule)
-	for _, r := range slices.Concat(All, Random, Cells(), DiskErrorScripts(), VariedScripts()) {
+	for _, r := range slices.Concat(All, Random, Conformance, Cells(), DiskErrorScripts(), VariedScripts()) {
 		named[r.Name] = r
 	}
 	return named
 })
 
-// Named returns the rule with a name: one of [All], [Random], [Cells], [DiskErrorScripts] or [VariedScripts].
+// Named returns one of [All], [Random], [Conformance], [Cells], [DiskErrorScripts] or [VariedScripts] by its name.
 func Named(name string) (Rule, bool) {
 	r, known := byName()[name]
 	return r, known
