@@ -98,6 +98,7 @@ import "embed"
 //go:embed internal/commands/schema/schema.go internal/commands/schema/source.go internal/commands/schema/words.go
 //go:embed internal/commands/serve/access.go internal/commands/serve/archive.go internal/commands/serve/files.go internal/commands/serve/live.go internal/commands/serve/masked.go internal/commands/serve/nights.go internal/commands/serve/report.go internal/commands/serve/searches.go internal/commands/serve/serve.go
 //go:embed internal/commands/store/store.go
+//go:embed internal/commands/suite/call.go internal/commands/suite/suite.go
 //go:embed internal/deploy/abilities.go internal/deploy/assertions.go internal/deploy/custom.go internal/deploy/deploy.go internal/deploy/emergency.go internal/deploy/execute.go internal/deploy/install.go internal/deploy/known.go internal/deploy/leftovers.go internal/deploy/livecheck.go internal/deploy/liveexits.go internal/deploy/livenodes.go internal/deploy/logs.go internal/deploy/lost.go internal/deploy/mounts.go internal/deploy/pods.go internal/deploy/private.go internal/deploy/progress.go internal/deploy/releases.go internal/deploy/script.go internal/deploy/sharedclock.go internal/deploy/stacks.go internal/deploy/start.go internal/deploy/takedown.go internal/deploy/version.go
 //go:embed internal/deploy/build/build.go internal/deploy/build/modules.txtar internal/deploy/build/pinned.go internal/deploy/build/platforms.go internal/deploy/build/programs.go internal/deploy/build/source.go
 //go:embed internal/deploy/busy/busy.go

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/commands/repeat"
 )
 
 // regressFlags are the flags of regress.
@@ -78,17 +79,5 @@ type regressResults struct {
 	// Expects is always "absent", because the bug of a saved test must not return.
 	Expects string          `json:"expects" mask:"-"`
 	Status  harness.Status  `json:"status"`
-	Tests   []regressResult `json:"tests"`
-}
-
-// regressResult is the result of one saved test.
-type regressResult struct {
-	Name   string        `json:"name" mask:"-"`
-	Result string        `json:"result" mask:"-"`
-	Passed bool          `json:"passed"`
-	Reason string        `json:"reason,omitempty"`
-	Took   time.Duration `json:"took,omitempty"`
-	Runs   int           `json:"runs,omitempty"`
-	// Variants is the number of variants that were decided besides the runs.
-	Variants int `json:"variants,omitempty"`
+	Tests   []repeat.Result `json:"tests"`
 }

@@ -9,19 +9,19 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
+	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // savedTests is the directory of a project's regression tests, in the root of its repository.
@@ -61,36 +61,23 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "This runs %s in %s, and expects the bugs to be absent.\n",
 		words.Plural(len(tests), "saved test"), flags.corpus)
-	suite := repeat.Suite{Corpus: flags.corpus, Runs: flags.runs, Repeat: flags.repeat, Out: textOutput(cmd)}
-	suite.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
+	saved := repeat.Suite{Corpus: flags.corpus, Runs: flags.runs, Repeat: flags.repeat, Out: textOutput(cmd)}
+	saved.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
 		return runInChild(cmd, plan, flags.verbose, command...)
 	}
 	if cmd.Flags().Changed("explore") {
-		suite.Explore = &flags.explore
+		saved.Explore = &flags.explore
 	}
 	results := regressResults{Expects: "absent"}
-	var text strings.Builder
-	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(table, "\nTEST\tRESULT\tREASON")
-	*status = harness.StatusValid
-	for i, r := range suite.Run(cmd.Context(), tests) {
-		*status = status.Worse(r.Status)
-		fmt.Fprintf(table, "%s\t%s\t%s\n", tests[i].Name, r.Status, r.Reason)
-		results.Tests = append(results.Tests, regressResult{
-			Name: tests[i].Name, Result: r.Status.String(), Passed: r.Status == harness.StatusValid, Reason: r.Reason,
-			Took: r.Took, Runs: r.Runs, Variants: r.Variants,
-		})
+	results.Tests, results.Status = saved.Run(cmd.Context(), tests)
+	*status = results.Status
+	rows := [][]string{{}, {"TEST", "RESULT", "REASON"}}
+	for _, r := range results.Tests {
+		rows = append(rows, []string{r.Name, r.Result, r.Reason})
 	}
-	if err := table.Flush(); err != nil {
+	if err := printResult(textOutput(cmd), reports.Table(rows)); err != nil || !wantsJSON(cmd) {
 		return err
 	}
-	if err := printResult(textOutput(cmd), text.String()); err != nil {
-		return err
-	}
-	if !wantsJSON(cmd) {
-		return nil
-	}
-	results.Status = *status
 	return printJSON(cmd.OutOrStdout(), "the results", results)
 }
 
@@ -104,27 +91,18 @@ func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool, command ...
 	if err != nil {
 		return 0, fmt.Errorf("find this program: %w", err)
 	}
-	work, err := os.MkdirTemp("", "capsize-regress-")
-	if err != nil {
-		return 0, fmt.Errorf("write the plan: %w", err)
+	call := suite.Call{
+		Checker: program, Args: command, Env: slices.DeleteFunc(os.Environ(), changesPlan), Grace: childGrace,
+		Files: map[string]func(string) error{"config": func(path string) error { return harness.SavePlan(&plan, path) }},
 	}
-	defer func() { _ = os.RemoveAll(work) }() // the run directory has a copy of the plan
-	config := harness.Directory(work).Plan()
-	if err := harness.SavePlan(&plan, config); err != nil {
-		return 0, err
-	}
-	args := slices.Concat(command, []string{"--config", config})
 	if !verbose {
-		args = append(args, "--quiet")
+		call.Args = append(call.Args, "--quiet")
 	}
 	out := textOutput(cmd)
 	if onGitHub() && !wantsJSON(cmd) {
 		out = os.Stdout // the child escapes what it prints, except for its own annotations
 	}
-	_, err = child.Run(cmd.Context(), child.Command{
-		Path: program, Args: args, Env: slices.DeleteFunc(os.Environ(), changesPlan), Stop: os.Interrupt, Grace: childGrace,
-		Stdout: out, Stderr: out, IsLeashed: true,
-	}, 0)
+	err = call.Show(cmd.Context(), out)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return harness.Status(exit.ExitCode()), nil
 	}

@@ -4,11 +4,11 @@
 //
 //	go run ./ci/power [flags] [NAME ...]
 //
-// The exit status is 0 if each search has had the expected result, 1 if one has not, and 3 after an error.
+// The exit status is 0 if each search has had the expected result, 1 if it has missed a bug or accused a correct
+// variant, 2 if it is undecided, and 3 after an error.
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -20,10 +20,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/internal/measure"
 	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -61,42 +63,39 @@ func run(ctx context.Context, args []string, out io.Writer) harness.Status {
 	flags.DurationVar(&m.budget, "budget", 5*time.Minute, "maximum time for a bug that must be found")
 	flags.DurationVar(&m.correctBudget, "correct-budget", 30*time.Second, "maximum time for any other patch")
 	_ = flags.Parse(args) // It exits after an error.
-	wrong, err := m.run(ctx, flags.Args(), out)
-	switch {
-	case err != nil:
+	status, err := m.run(ctx, flags.Args(), out)
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "power:", err)
 		return harness.StatusFailed
-	case len(wrong) > 0:
-		fmt.Fprintln(os.Stderr, "power: unexpected results for", wrong)
-		return harness.StatusInvalid
 	}
-	return harness.StatusValid
+	return status
 }
 
-// run prints a row for each mutant, and returns the names of those whose result is not the expected one.
-func (m *measurement) run(ctx context.Context, names []string, out io.Writer) (wrong []string, err error) {
+func (m *measurement) run(ctx context.Context, names []string, out io.Writer) (harness.Status, error) {
 	corpus, err := m.prepare(ctx, names)
 	if err != nil {
-		return nil, err
+		return harness.StatusFailed, err
 	}
 	defer virtual.EndSimulators()
-	if !m.asJSON {
-		fmt.Fprintf(out, rowFormat, "mutant", "result", "tests", "seconds", "checker", "report")
-	}
+	var searches []measure.Search
 	for _, mutant := range corpus {
-		found, err := search.Run(ctx, harness.Runner{}, m.options(mutant))
-		if err != nil || ctx.Err() != nil {
-			return nil, fmt.Errorf("search for %s: %w", mutant.Name, cmp.Or(err, ctx.Err()))
+		run := func(ctx context.Context) (*results.Exploration, error) {
+			return search.Run(ctx, harness.Runner{}, m.options(mutant))
 		}
-		r := rowOf(mutant, found)
-		if !r.IsExpected {
-			wrong = append(wrong, r.Name)
-		}
-		if err := r.print(out, m.asJSON); err != nil {
-			return nil, err
-		}
+		searches = append(searches, measure.Search{Name: mutant.Name, Expect: expectationOf(mutant), Run: run})
 	}
-	return wrong, nil
+	return measure.Run(ctx, searches, out, m.asJSON)
+}
+
+// expectationOf returns what the header of a mutant expects. Any checker may find a bug.
+func expectationOf(m mutants.Mutant) results.Expected {
+	switch {
+	case m.Correct != "":
+		return results.ExpectValid
+	case m.Expected():
+		return results.ExpectInvalid
+	}
+	return results.ExpectEither
 }
 
 // prepare returns the mutants to search for. It writes their source, and makes that the working directory.

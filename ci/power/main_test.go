@@ -8,28 +8,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/ci/internal/measure"
 	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
-func TestEachResultIsComparedWithWhatItsHeaderExpects(t *testing.T) {
-	bug, hard := mutants.Mutant{CaughtBy: []string{"exits"}}, mutants.Mutant{Needs: "luck"}
-	correct := mutants.Mutant{Correct: "it is harmless"}
-	invalid := &results.Exploration{Status: int(harness.StatusInvalid), Failures: []results.Failure{{Checker: "logs"}}}
-	valid, unknown := new(results.Exploration), &results.Exploration{Status: int(harness.StatusUnknown)}
-	for _, c := range []struct {
-		mutant mutants.Mutant
-		found  *results.Exploration
-		want   string
-	}{
-		{bug, invalid, "found"}, {bug, valid, "MISSED"}, {bug, unknown, "UNDECIDED"},
-		{hard, invalid, "found"}, {hard, valid, "not found"},
-		{correct, invalid, "ACCUSED"}, {correct, valid, "valid"}, {correct, unknown, "UNDECIDED"},
+func TestTheHeaderOfAMutantSaysWhatIsExpected(t *testing.T) {
+	for want, mutant := range map[results.Expected]mutants.Mutant{
+		results.ExpectInvalid: {CaughtBy: []string{"exits"}},
+		results.ExpectEither:  {Needs: "luck"},
+		results.ExpectValid:   {Correct: "it is harmless"},
 	} {
-		if got := rowOf(c.mutant, c.found); got.Result != c.want || got.IsExpected != (c.want == strings.ToLower(c.want)) {
-			t.Errorf("got %+v, want %s", got, c.want)
+		if got := expectationOf(mutant); got != want {
+			t.Errorf("%+v expects %s, want %s", mutant, got, want)
 		}
 	}
 }
@@ -51,7 +44,7 @@ func TestOneSimulatorTellsAMutantFromACorrectVariant(t *testing.T) {
 	status := run(t.Context(), []string{"-patches", patches, "-seeds=2", "-correct-budget=5m", "-json"}, &out)
 	var results []string
 	for line := range bytes.Lines(out.Bytes()) {
-		var r row
+		var r measure.Row
 		if err := json.Unmarshal(line, &r); err != nil {
 			t.Fatal(err)
 		}

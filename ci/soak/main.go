@@ -11,6 +11,7 @@ package main
 import (
 	"context"
 	_ "embed"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -76,7 +77,7 @@ func soak(ctx context.Context, o options) (harness.Status, error) {
 	for i := range m.Tests {
 		m.Tests[i].Repetitions = max(1, (o.runs+len(tests)-1)/len(tests))
 	}
-	checker, err := buildPrograms(ctx, o.store)
+	checker, err := buildChecker(ctx, o.store)
 	if err != nil {
 		return harness.StatusFailed, err
 	}
@@ -93,23 +94,12 @@ func soak(ctx context.Context, o options) (harness.Status, error) {
 	return c.status(o.undecided), nil
 }
 
-// buildPrograms builds the programs of cmd/ into one directory, where the checker looks for the others.
-func buildPrograms(ctx context.Context, store string) (checker string, err error) {
-	root, err := build.SourceRoot()
-	if err != nil {
+// buildChecker builds the checker, which contains the programs of the nodes and the agents.
+func buildChecker(ctx context.Context, store string) (checker string, err error) {
+	root, rootErr := build.SourceRoot()
+	bin, binErr := filepath.Abs(filepath.Join(store, "bin"))
+	if err := errors.Join(rootErr, binErr, os.MkdirAll(bin, 0o755)); err != nil {
 		return "", err
-	}
-	bin, err := filepath.Abs(filepath.Join(store, "bin"))
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(bin, 0o755); err != nil {
-		return "", err
-	}
-	for _, program := range []string{"agent", "raftnode", "maelstrom-bridge"} {
-		if _, err := build.Command(ctx, root, program, filepath.Join(bin, program)); err != nil {
-			return "", err
-		}
 	}
 	return build.Command(ctx, root, "checker", filepath.Join(bin, "checker"))
 }

@@ -6,14 +6,13 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
-	"os/exec"
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
@@ -56,14 +55,10 @@ func compare(ctx context.Context, oldChecker, newChecker string, flags []string)
 
 // explore runs a search. It must be valid, because a violation would end it early.
 func explore(ctx context.Context, checker string, flags []string) (*results.Exploration, error) {
-	command := exec.CommandContext(ctx, checker, append([]string{"explore", "--json", "--seed", "1"}, flags...)...)
-	output, err := command.Output()
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", command, err)
+	call := suite.Call{Checker: checker, Args: append([]string{"explore", "--seed", "1"}, flags...), Grace: time.Minute}
+	result, err := suite.Ask[results.Exploration](ctx, call, nil)
+	if err == nil && result.Status != 0 {
+		err = fmt.Errorf("the search of %s is %s: %s", checker, result.Verdict, result.Headline)
 	}
-	var result results.Exploration
-	if err := json.Unmarshal(output, &result); err != nil {
-		return nil, fmt.Errorf("read the result of %s: %w", checker, err)
-	}
-	return &result, nil
+	return result, err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 const bisectionFormat = "%-36s %8v  %-15s %7s  %s\n"
@@ -75,39 +75,32 @@ func bisectAll(ctx context.Context, bugs map[string]bug, checkers []string) erro
 
 // bisectOne hides a bug, searches for it, and bisects the failure as a user would.
 func bisectOne(ctx context.Context, name string, b bug, checker string) (measured bisection, err error) {
-	dir, err := filepath.Abs(filepath.Join(*outDir, name))
-	if err != nil {
-		return measured, err
-	}
+	dir := filepath.Join(*outDir, name)
 	s := search{checker: checker, system: b.System, workingCopy: filepath.Join(dir, "raft"), isReal: b.isReal()}
 	var guilty string
 	guilty, measured.position, err = b.hide(ctx, name, s.workingCopy)
 	if err != nil {
 		return measured, err
 	}
-	var found measurement
-	for s.seed = 1; s.seed <= *seeds && found.run == ""; s.seed++ {
+	found := new(results.Exploration)
+	for s.seed = 1; s.seed <= *seeds && len(found.Failures) == 0; s.seed++ {
 		s.dir = filepath.Join(dir, fmt.Sprint("seed", s.seed))
 		found, err = s.measure(ctx)
 		if err != nil {
 			return measured, err
 		}
 	}
-	if found.run == "" {
+	if len(found.Failures) == 0 {
 		measured.grade = notFound
 		return measured, nil
 	}
 	began := time.Now()
-	_, output, err := s.runChecker(ctx, "bisect", "bisect", found.run, "--good", "main")
+	result, err := ask[bisect.Result](ctx, s, "bisect", "bisect", filepath.Dir(found.Failures[0].Report), "--good", "main")
 	if err != nil {
 		return measured, err
 	}
 	measured.elapsed = time.Since(began)
-	var result bisect.Result
-	if err := json.Unmarshal(output, &result); err != nil {
-		return measured, fmt.Errorf("read the result of the bisection: %w", err)
-	}
-	measured.grade = gradeOf(result, guilty)
+	measured.grade = gradeOf(*result, guilty)
 	measured.evidence = result.Evidence
 	return measured, nil
 }

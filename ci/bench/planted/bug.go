@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
+	gitclient "github.com/capsize-raft/capsize/internal/base/git"
 )
 
 // releases has the release of each system for which the edits were written.
@@ -108,12 +107,6 @@ func (b bug) edit(ctx context.Context, dir string) error {
 
 // git runs Git without the user's configuration, which might ask for signatures or run hooks.
 func git(ctx context.Context, dir string, args ...string) (string, error) {
-	options := []string{"-C", dir, "-c", "user.name=Capsize", "-c", "user.email=capsize@example.org"}
-	command := exec.CommandContext(ctx, "git", append(options, args...)...)
-	command.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
-	output, err := command.CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("%s: %w: %s", command, err, output)
-	}
-	return strings.TrimSpace(string(output)), nil
+	client := gitclient.Client{Dir: dir, Env: []string{"GIT_CONFIG_GLOBAL=" + os.DevNull}}
+	return client.Run(ctx, append([]string{"-c", "user.name=Capsize", "-c", "user.email=capsize@example.org"}, args...)...)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -74,10 +73,5 @@ func (j *nightlyJob) run(ctx context.Context, dir string, seed int) (*results.Ni
 	}
 	j.lastCheckout = checkout
 	s := search{checker: j.checker, workingCopy: checkout, dir: dir}
-	_, output, err := s.runChecker(ctx, "output", append(j.arguments, fmt.Sprint("--seed=", seed))...)
-	if err != nil {
-		return nil, err
-	}
-	night := new(results.Night)
-	return night, json.Unmarshal(output, night)
+	return ask[results.Night](ctx, s, "output", append(j.arguments, fmt.Sprint("--seed=", seed))...)
 }

@@ -3,8 +3,9 @@
 //
 //	go run ./ci/bench/planted [-bugs FILE] [-run REGEXP] [-seeds 3] [-budget 1m] [-rename] [-out DIR] CHECKER...
 //
-// It prints a row for each search. The seconds end with the first finding, or with the last test if none counts. A
-// finding counts only if the same test has no violation without the bug.
+// It prints a row for each search, whose name has the bug and the numbers of the checker and the seed. The seconds end
+// with the first finding, or with the last test if none counts. A finding counts only if the same test has no violation
+// without the bug.
 //
 // A file of bugs maps each name to a system and an edit, which replaces the first occurrence of a text. The ten bugs of
 // each library were split between development.yaml and set-aside.yaml by a seeded shuffle. rare.yaml has further bugs,
@@ -32,6 +33,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -40,9 +42,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+	"github.com/capsize-raft/capsize/ci/internal/measure"
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/results"
 )
-
-const rowFormat = "%-36s %4v  %-9s %7s %6v  %s\n"
 
 var (
 	bugFile = flag.String("bugs", "ci/bench/planted/development.yaml", "`files` with the bugs, separated by commas")
@@ -64,6 +67,10 @@ func main() {
 
 func run(ctx context.Context) error {
 	checkers, err := findCheckers(flag.Args())
+	if err != nil {
+		return err
+	}
+	*outDir, err = filepath.Abs(*outDir) // The checkers run in the working copies.
 	if err != nil {
 		return err
 	}
@@ -91,15 +98,7 @@ func run(ctx context.Context) error {
 	if *bisects {
 		return bisectAll(ctx, bugs, checkers)
 	}
-	fmt.Printf(rowFormat, "bug", "seed", "result", "seconds", "tests", "checker")
-	var failures []error
-	for _, name := range slices.Sorted(maps.Keys(bugs)) {
-		failures = append(failures, compare(ctx, name, bugs[name], checkers))
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-	return errors.Join(failures...)
+	return searchAll(ctx, bugs, checkers)
 }
 
 // findCheckers returns absolute paths, because the checkers run in the working copies.
@@ -119,31 +118,34 @@ func findCheckers(names []string) ([]string, error) {
 	return paths, nil
 }
 
-// compare prints the rows of one bug. The checkers take turns, so that a change in the machine's load affects them all.
-func compare(ctx context.Context, name string, b bug, checkers []string) error {
-	dir, err := filepath.Abs(filepath.Join(*outDir, name))
-	if err != nil {
-		return err
-	}
-	workingCopy := filepath.Join(dir, "raft")
-	if err := b.plant(ctx, workingCopy); err != nil {
-		return fmt.Errorf("plant %s: %w", name, err)
-	}
+// searchAll searches for each bug with each seed and checker. The checkers take turns, so that a change in the
+// machine's load affects them all. It goes on after a search has failed, and returns the errors in the end.
+func searchAll(ctx context.Context, bugs map[string]bug, checkers []string) error {
+	var searches []measure.Search
 	var failures []error
-	for seed := 1; seed <= *seeds; seed++ {
-		for i, checker := range checkers {
-			s := search{checker: checker, system: b.System, seed: seed, workingCopy: workingCopy, isReal: b.isReal()}
-			s.dir = filepath.Join(dir, fmt.Sprintf("checker%d-seed%d", i+1, seed))
-			m, err := s.measure(ctx, "--shrink", "0")
-			if ctx.Err() != nil {
-				return ctx.Err()
+	for _, name := range slices.Sorted(maps.Keys(bugs)) {
+		b := bugs[name]
+		workingCopy := filepath.Join(*outDir, name, "raft")
+		if err := b.plant(ctx, workingCopy); err != nil {
+			return fmt.Errorf("plant %s: %w", name, err)
+		}
+		for seed := 1; seed <= *seeds; seed++ {
+			for i, checker := range checkers {
+				label := fmt.Sprintf("%s/checker%d-seed%d", name, i+1, seed)
+				s := search{checker: checker, system: b.System, seed: seed, workingCopy: workingCopy, isReal: b.isReal()}
+				s.dir = filepath.Join(*outDir, label)
+				run := func(ctx context.Context) (*results.Exploration, error) {
+					found, err := s.measure(ctx, "--shrink", "0")
+					if err != nil {
+						failures = append(failures, fmt.Errorf("%s: %w", s.dir, err))
+						found = &results.Exploration{Status: int(harness.StatusFailed)}
+					}
+					return found, nil
+				}
+				searches = append(searches, measure.Search{Name: label, Expect: results.ExpectEither, Run: run})
 			}
-			if err != nil {
-				m.result = "error"
-				failures = append(failures, fmt.Errorf("%s: %w", s.dir, err))
-			}
-			fmt.Printf(rowFormat, name, seed, m.result, fmt.Sprintf("%.1f", m.elapsed.Seconds()), m.tests, checker)
 		}
 	}
-	return errors.Join(failures...)
+	_, err := measure.Run(ctx, searches, os.Stdout, false)
+	return errors.Join(append(failures, err)...)
 }

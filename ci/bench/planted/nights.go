@@ -38,10 +38,7 @@ func playNights(ctx context.Context, bugs map[string]bug, checkers []string) err
 	if len(checkers) != 1 || len(names) != nightlyBugs || first.isReal() {
 		return fmt.Errorf("want one checker with -nights, and a -run that selects %d bugs of one library", nightlyBugs)
 	}
-	dir, err := filepath.Abs(filepath.Join(*outDir, "nights"))
-	if err != nil {
-		return err
-	}
+	dir := filepath.Join(*outDir, "nights")
 	job := nightlyJob{checker: checkers[0], system: first.System, repository: filepath.Join(dir, "raft")}
 	if err := first.createRepository(ctx, job.repository); err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
@@ -37,15 +36,16 @@ func TestAFindingCountsOnlyIfTheReleaseHasNoViolation(t *testing.T) {
 	const script = `#!/bin/sh
 case "$*" in *"--seed 7 --system-version v3.7.0 "*) %s;; esac
 echo 'seed: 7' > plan.yaml
-echo '{"tests": 5, "spent": 9000000000,
+echo '{"tests": 5, "status": 1, "spent": 9000000000,
   "failures": [{"after": 4000000000, "first": "%s/report.html", "report": "runs/a/report.html"}]}'
 exit 1
 `
-	for onRelease, want := range map[string]*measurement{
-		"echo {}; exit 0": {"found", 4 * time.Second, 5, "runs/a"},
-		"echo {}; exit 1": {"unrelated", 9 * time.Second, 5, ""},
-		"echo {}; exit 3": nil,
-		"exit 2":          nil,
+	const failed = -1
+	for onRelease, want := range map[string]int{
+		`echo '{"status": 0}'; exit 0`: 1,
+		`echo '{"status": 1}'; exit 1`: 0,
+		`echo '{"status": 3}'; exit 3`: failed,
+		"exit 2":                       failed,
 	} {
 		dir := t.TempDir()
 		s := search{checker: filepath.Join(dir, "checker"), system: "etcd-raft", seed: 1, workingCopy: dir, dir: dir}
@@ -53,8 +53,8 @@ exit 1
 			t.Fatal(err)
 		}
 		got, err := s.measure(t.Context())
-		if (err != nil) != (want == nil) || want != nil && got != *want {
-			t.Errorf("%s: got %v and the error %v, want %v", onRelease, got, err, want)
+		if (err != nil) != (want == failed) || err == nil && len(got.Failures) != want {
+			t.Errorf("%s: got %v and the error %v, want %d failures", onRelease, got, err, want)
 		}
 	}
 }

@@ -7,19 +7,18 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"flag"
-	"fmt"
-	"log"
 	"os"
-	"os/signal"
 	"runtime"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+	"github.com/capsize-raft/capsize/ci/internal/measure"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
 )
 
@@ -28,34 +27,22 @@ func main() {
 	seed := flag.Uint64("seed", 0, "random seed; 0 chooses one")
 	runs := flag.String("runs", "runs", "directory for the results")
 	flag.Parse()
-	bugs, err := regress.Load("ci/regress", flag.Args())
-	if err != nil {
-		log.Fatal(err)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	found := 0
-	for _, bug := range bugs {
-		plan := withoutTest(bug.Plan)
-		plan.Seed = *seed
-		plan.Runs = *runs
-		options := search.Options{Plan: plan, Budget: *budget, By: bug.By, Counts: bug.HasSigns}
-		result, err := search.Run(ctx, harness.Runner{}, options)
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			log.Fatalf("%s: %v", bug.Name, err)
+	benchmark.Run("realbugs", "", func(ctx context.Context, _ string) (bool, error) {
+		bugs, err := regress.Load("ci/regress", flag.Args())
+		if err != nil {
+			return false, err
 		}
-		if len(result.Failures) == 0 {
-			fmt.Printf("%-26s missed in %d tests\n", bug.Name, result.Tests)
-			continue
+		var searches []measure.Search
+		for _, bug := range bugs {
+			o := search.Options{Plan: withoutTest(bug.Plan), Budget: *budget, By: bug.By, Counts: bug.HasSigns}
+			o.Plan.Seed = *seed
+			o.Plan.Runs = *runs
+			run := func(ctx context.Context) (*results.Exploration, error) { return search.Run(ctx, harness.Runner{}, o) }
+			searches = append(searches, measure.Search{Name: bug.Name, Expect: results.ExpectInvalid, Run: run})
 		}
-		found++
-		first := result.Failures[0]
-		fmt.Printf("%-26s found after %.0f s by %s: %s\n", bug.Name, first.After.Seconds(), first.Checker, first.Title)
-	}
-	fmt.Printf("%d of %d bugs were found\n", found, len(bugs))
-	if found < len(bugs) {
-		os.Exit(1)
-	}
+		status, err := measure.Run(ctx, searches, os.Stdout, false)
+		return status == harness.StatusValid, err
+	})
 }
 
 // withoutTest returns a plan that keeps only what selects and configures the system, and its cluster. That is replaced

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -49,7 +50,8 @@ type comparer struct {
 	result *results.Comparison
 	// measured has the results of the runs that count for the measurements of each system.
 	measured [][][]checkers.Result
-	worst    harness.Status
+	// schedules has the file with the faults of each seed, once a run has generated them.
+	schedules map[uint64]string
 }
 
 // Run performs all tests, one system at a time. It returns the comparison and the worst status.
@@ -61,7 +63,7 @@ func Run(ctx context.Context, o Options, out io.Writer) (*results.Comparison, ha
 	seed := cmp.Or(o.Plan.Seed, plans.NewSeed())
 	c := &comparer{
 		Options: o, out: out, plans: compared, measured: make([][][]checkers.Result, len(compared)),
-		worst: harness.StatusValid,
+		schedules: make(map[uint64]string),
 		result: &results.Comparison{
 			Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads(), Started: time.Now().UTC(),
 		},
@@ -71,33 +73,54 @@ func Run(ctx context.Context, o Options, out io.Writer) (*results.Comparison, ha
 			System: o.Systems[i], Name: name, Settings: settingsOf(compared[i]), Unsupported: make(map[string]string),
 		})
 	}
-	if err := c.run(ctx, seed); err != nil {
+	first, err := c.equalize(ctx)
+	if err != nil {
+		return nil, harness.StatusFailed, err
+	}
+	worst, err := suite.Run(ctx, c.cases(seed, first), 1, nil)
+	if err == nil && ctx.Err() != nil {
+		err = fmt.Errorf("interrupted: %w; the completed runs are in %s", ctx.Err(), c.Plan.Runs)
+	}
+	if err != nil {
 		return nil, harness.StatusFailed, err
 	}
 	for i := range c.result.Systems {
 		c.result.Systems[i].Measures = rundir.Measure(c.measured[i]...)
 	}
 	c.result.Table = reports.ComparisonRows(c.result)
-	return c.result, c.worst, nil
+	return c.result, worst, nil
 }
 
-func (c *comparer) run(ctx context.Context, seed uint64) error {
-	first, err := c.equalize(ctx)
-	if err != nil {
-		return err
+// cases returns a run for each seed, system and workload, and then the rules of each system. For each seed, the system
+// at the index first has the first turn.
+func (c *comparer) cases(firstSeed uint64, first int) (cases []suite.Case[any]) {
+	add := func(test func(context.Context) (harness.Status, error)) {
+		cases = append(cases, suite.Case[any]{Test: func(ctx context.Context) (results.Outcome, any, error) {
+			status, err := test(ctx)
+			return suite.OutcomeOf(status), nil, err
+		}})
 	}
 	for round := range uint64(c.Repeat) {
-		if err := c.runSeed(ctx, seed+round, first); err != nil {
-			return err
+		c.result.Seeds = append(c.result.Seeds, firstSeed+round)
+		for turn := range c.plans {
+			i := (first + turn) % len(c.plans)
+			for _, workload := range c.workloads() {
+				plan := c.plans[i]
+				if err := validateWith(plan, workload); err != nil {
+					c.result.Systems[i].Unsupported[workload] = reasonOf(err)
+					continue
+				}
+				plan.Workload, plan.Seed = workload, firstSeed+round
+				add(func(ctx context.Context) (harness.Status, error) { return c.runOnce(ctx, i, plan) })
+			}
 		}
 	}
 	for i := range c.plans {
-		c.calibrateAndTestRules(ctx, i, seed)
-		if err := c.interruption(ctx); err != nil {
-			return err
-		}
+		add(func(ctx context.Context) (harness.Status, error) {
+			return c.calibrateAndTestRules(ctx, i, firstSeed), nil
+		})
 	}
-	return nil
+	return cases
 }
 
 // equalize builds all systems and gives them the same kind of network. If one system needs an address for each node,
@@ -137,43 +160,18 @@ func (c *comparer) traitsOf(ctx context.Context, plan *harness.Plan) (harness.Tr
 	return described.Traits, err
 }
 
-// runSeed runs each workload on each system, beginning with the system at the index first.
-func (c *comparer) runSeed(ctx context.Context, seed uint64, first int) error {
-	c.result.Seeds = append(c.result.Seeds, seed)
-	schedule := c.Plan.Schedule
-	for turn := range c.plans {
-		i := (first + turn) % len(c.plans)
-		for _, workload := range c.workloads() {
-			plan := c.plans[i]
-			if err := validateWith(plan, workload); err != nil {
-				c.result.Systems[i].Unsupported[workload] = reasonOf(err)
-				continue
-			}
-			plan.Workload, plan.Seed, plan.Schedule = workload, seed, schedule
-			dir, err := c.runOnce(ctx, i, plan)
-			if err != nil {
-				return err
-			}
-			if schedule == "" && files.Exists(dir.Schedule()) {
-				schedule = dir.Schedule()
-			}
-		}
-	}
-	return nil
-}
-
 // runOnce runs a plan of the system at an index, and adds the run to the result.
-func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harness.Directory, error) {
+func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harness.Status, error) {
 	system := &c.result.Systems[i]
 	fmt.Fprintf(c.out, "\n== %s, %s, seed %d\n", system.Name, plan.Workload, plan.Seed)
+	plan.Schedule = cmp.Or(plan.Schedule, c.schedules[plan.Seed])
 	judgement, report, err := harness.Run(ctx, plan, c.out, false)
 	if err != nil {
-		return "", &SystemError{System: system.System, Err: err}
+		return harness.StatusFailed, &SystemError{System: system.System, Err: err}
 	}
-	if err := c.interruption(ctx); err != nil {
-		return "", err
+	if generated := harness.Directory(report.Dir).Schedule(); plan.Schedule == "" && files.Exists(generated) {
+		c.schedules[plan.Seed] = generated
 	}
-	c.worst = c.worst.Worse(judgement.Status)
 	run := results.ComparedRun{
 		Seed: plan.Seed, Workload: plan.Workload, Verdict: judgement.Verdict, Title: judgement.Title,
 		Headline: judgement.Headline, Dir: report.Dir,
@@ -192,7 +190,7 @@ func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harne
 	if c.result.Plan == nil {
 		c.result.Plan = report.Plan
 	}
-	return harness.Directory(report.Dir), nil
+	return judgement.Status, nil
 }
 
 // versionOf returns the release of the system in a run, or "" if it is not known.
@@ -209,7 +207,7 @@ func versionOf(plan harness.Plan, report *reports.Run) string {
 
 // calibrateAndTestRules measures the election time of the system at an index, and runs the scripts of the selected
 // rules. An error costs only the cells of that system, because the tests of the others are still worth having.
-func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64) {
+func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64) harness.Status {
 	system := &c.result.Systems[i]
 	options := search.Options{Plan: c.plans[i], Out: c.out}
 	options.Plan.Seed = seed
@@ -221,10 +219,10 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 		calibration, err := search.Calibrate(ctx, harness.Runner{}, options)
 		if err != nil {
 			system.Obstacle = err.Error()
-			return
+		} else {
+			system.Election = calibration.Election
 		}
-		system.Election = calibration.Election
-		return
+		return harness.StatusValid
 	}
 
 	fmt.Fprintf(c.out, "\n== %s, rules\n", system.Name)
@@ -232,24 +230,15 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 	if err != nil {
 		system.Obstacle = err.Error()
 		system.Checklist = &results.ComparedChecklist{Verdict: harness.StatusFailed.String(), Headline: err.Error()}
-		c.worst = c.worst.Worse(harness.StatusFailed)
-		return
+		return harness.StatusFailed
 	}
-	c.worst = c.worst.Worse(harness.Status(result.Status))
 	system.Checklist = &results.ComparedChecklist{
 		Verdict: result.Verdict, Headline: result.Headline, Page: result.Page(), Rules: result.Rules,
 	}
 	if result.Calibration == nil {
 		system.Obstacle = result.Headline
-		return
+	} else {
+		system.Election = result.Calibration.Election
 	}
-	system.Election = result.Calibration.Election
-}
-
-// interruption returns an error if the user has ended the comparison.
-func (c *comparer) interruption(ctx context.Context) error {
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("interrupted: %w; the completed runs are in %s", err, c.Plan.Runs)
-	}
-	return nil
+	return harness.Status(result.Status)
 }

@@ -66,17 +66,21 @@ func (k *cleaner) add(night storedNight) {
 		}
 	}
 	for _, run := range night.Made {
-		if k.runs[run.Path] != nil || !k.isRun(run.Path, run.ID) {
-			continue
-		}
-		r := &storedRun{path: run.Path, id: run.ID, night: night.name, started: run.Started}
 		// Killed runs and expected violations are not needed for an analysis.
-		r.valid = run.Verdict == string(checkers.Valid) || run.Verdict == "" || expected[run.Path]
-		r.size = sizeOf(k.at(run.Path))
-		r.trimmed = !files.Exists(filepath.Join(k.at(run.Path), trimmedFiles[0]))
-		k.runs[run.Path] = r
-		k.total += r.size
+		valid := run.Verdict == string(checkers.Valid) || run.Verdict == "" || expected[run.Path]
+		k.addRun(storedRun{path: run.Path, id: run.ID, night: night.name, started: run.Started, valid: valid})
 	}
+}
+
+// addRun adds a run with its size, unless the cleaner has it already or must not touch it.
+func (k *cleaner) addRun(r storedRun) {
+	if k.runs[r.path] != nil || !k.isRun(r.path, r.id) {
+		return
+	}
+	r.size = sizeOf(k.at(r.path))
+	r.trimmed = !files.Exists(filepath.Join(k.at(r.path), trimmedFiles[0]))
+	k.runs[r.path] = &r
+	k.total += r.size
 }
 
 // isRun reports whether a path is a directory <name>/<time> in the store, not a link, with the run
@@ -170,18 +174,9 @@ func LimitSize(root string, max harness.Bytes, out io.Writer) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	k := &cleaner{root: root, keep: Keep{Total: max}, out: out, runs: make(map[string]*storedRun)}
+	k := newCleaner(root, Keep{Total: max}, nil, out)
 	for _, run := range all {
-		if !k.isRun(run.Path, run.ID) {
-			continue
-		}
-		r := &storedRun{
-			path: run.Path, id: run.ID, started: run.Started, valid: run.Verdict == string(checkers.Valid),
-			size: sizeOf(k.at(run.Path)),
-		}
-		r.trimmed = !files.Exists(filepath.Join(k.at(run.Path), trimmedFiles[0]))
-		k.runs[run.Path] = r
-		k.total += r.size
+		k.addRun(storedRun{path: run.Path, id: run.ID, started: run.Started, valid: run.Verdict == string(checkers.Valid)})
 	}
 	var steps results.Night
 	err = k.limitSize(&steps, "none")

@@ -92,7 +92,7 @@ func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
 	if searches[0].Decided == 0 {
 		r.why += k.traceStart(ctx, harness.Directory(searches[0].Latest), overtime)
 	}
-	if ctx.Err() != nil && r.outcome != results.Invalid && r.outcome != results.Foreseen {
+	if ctx.Err() != nil && r.outcome != results.Invalid {
 		return result{why: "interrupted"}
 	}
 	return r
@@ -263,13 +263,6 @@ func (k *tracker) resultOfSearches(searches []*results.Exploration) (r result) {
 		}
 		r.run.Verdict = string(r.outcome)
 		r.run.HasKnown = slices.ContainsFunc(searches, func(e *results.Exploration) bool { return e.KnownTests > 0 })
-	}
-	switch {
-	case r.run == nil:
-	case k.test.Expect != results.ExpectValid && r.outcome == results.Invalid:
-		r.outcome = results.Foreseen
-	case k.test.Expect == results.ExpectInvalid && r.outcome != results.Failed:
-		r.outcome = results.Missed
 	}
 	return r
 }

@@ -326,14 +326,7 @@ func (m *Matrix) override(plan *harness.Plan, node *yaml.Node) error {
 	return harness.ReadKnownFiles(plan, m.relative("."))
 }
 
-func hasKey(node *yaml.Node, key string) bool {
-	for i := 0; i+1 < len(node.Content); i += 2 {
-		if node.Content[i].Value == key {
-			return true
-		}
-	}
-	return false
-}
+func hasKey(node *yaml.Node, key string) bool { return !yamlfile.ValueOf(node, key).IsZero() }
 
 func (m *Matrix) relative(file string) string {
 	if file == "" || filepath.IsAbs(file) {

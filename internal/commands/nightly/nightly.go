@@ -13,14 +13,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -78,7 +77,6 @@ type job struct {
 
 	mu     sync.Mutex
 	record *results.Night
-	next   int
 }
 
 // Run executes a nightly run, and returns its record and its directory. If ctx ends early, active
@@ -94,23 +92,8 @@ func Run(ctx context.Context, o Options) (*results.Night, string, error) {
 	if err := j.cleaner.clean(j.record); err != nil {
 		return nil, "", err
 	}
-	// A tester only fails if it cannot write the record. That stops the others too.
-	testers, working := errgroup.WithContext(ctx)
-	for range j.record.Parallel {
-		testers.Go(func() error {
-			for working.Err() == nil {
-				i, more := j.take()
-				if !more {
-					break
-				}
-				if err := j.finish(i, j.withFallback(j.tests[i], j.runTest(working, i))); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	if err := testers.Wait(); err != nil {
+	// The suite only fails if it cannot write the record.
+	if _, err := suite.Run(ctx, j.cases(), j.record.Parallel, j.finish); err != nil {
 		return j.record, j.dir, err
 	}
 	return j.record, j.dir, j.close(ctx.Err() != nil)
@@ -325,29 +308,36 @@ func systemKey(t Test) string {
 	return strings.Join([]string{p.System, p.SystemVersion, p.SystemFile, p.NodeBinary, simulated}, "\n")
 }
 
-// take returns the index of the next test. It skips those that could not end within the budget.
-func (j *job) take() (int, bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	for ; j.next < len(j.tests); j.next++ {
-		t := &j.tests[j.next]
-		if j.record.Tests[j.next].Outcome == results.NotRun && (t.fillsNight || j.fits(t.Plan.TimeLimit)) {
-			j.next++
-			return j.next - 1, true
+// cases returns the tests as cases. One is skipped if it has run before the night was resumed, or if it could not end
+// within the budget.
+func (j *job) cases() (cases []suite.Case[result]) {
+	for i, t := range j.tests {
+		hasRun := j.record.Tests[i].Outcome != results.NotRun
+		test := func(ctx context.Context) (results.Outcome, result, error) {
+			if hasRun || !t.fillsNight && !j.fits(t.Plan.TimeLimit) {
+				return results.NotRun, result{isSkipped: true}, nil
+			}
+			r := j.withFallback(t, j.runTest(ctx, i))
+			return r.outcome, r, nil
 		}
+		cases = append(cases, suite.Case[result]{Name: t.Name, Expect: t.Expect, Test: test})
 	}
-	return 0, false
+	return cases
 }
 
 // fits reports whether a run of that length could end within the budget.
 func (j *job) fits(length time.Duration) bool { return time.Now().Add(length).Before(j.deadline) }
 
 // finish records the result of a test, and writes all files.
-func (j *job) finish(i int, r result) error {
+func (j *job) finish(done suite.Result[result]) error {
+	r := done.Details
+	if r.isSkipped {
+		return nil
+	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	t := &j.record.Tests[i]
-	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = r.outcome, r.why, r.run, r.again, r.failed, r.took
+	t := &j.record.Tests[done.Index]
+	t.Outcome, t.Why, t.Run, t.Again, t.Failed, t.Took = done.Outcome, r.why, r.run, r.again, r.failed, done.Took
 	t.Activity = ""
 	if _, err := io.WriteString(j.Out, progressLine(j.record, t)); err != nil {
 		return errors.Join(fmt.Errorf("print the result of %s: %w", t.Title(), err), j.save())

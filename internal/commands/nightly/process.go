@@ -3,32 +3,23 @@ package nightly
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-const (
-	// slack is added to the limits of the plan. A run that takes longer is killed.
-	slack = 5 * time.Minute
-
-	// maxTail is how many bytes of a run's output are reported if it has no verdict.
-	maxTail = 2000
-)
+// slack is added to the limits of the plan. A run that takes longer is killed.
+const slack = 5 * time.Minute
 
 // Process returns a runner that starts `checker run` for each plan. So each run has its own memory
 // limit for checkers, and a crash affects no other run.
@@ -70,64 +61,29 @@ type call struct {
 	say func(line string)
 }
 
-// ask runs a command, and returns the result that it prints as JSON. If the command prints several values, isResult
-// gets each one at once, and says whether it is the result. It is nil for other commands.
-func ask[T any](ctx context.Context, c call, isResult func(*T) bool, args ...string) (last *T, err error) {
-	work, err := scratch.New(os.TempDir(), "capsize-nightly-")
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = work.Remove() }()
-	flags, err := c.writeFiles(args[0], work.Path)
-	if err != nil {
+// ask runs a command as [suite.Ask] does.
+func ask[T any](ctx context.Context, c call, isResult func(*T) bool, args ...string) (*T, error) {
+	// The night then has the secrets too, which its later children need to repeat the runs of this one.
+	if err := errors.Join(makeAbsolute(&c.plan), harness.ReferToSecrets(&c.plan)); err != nil {
 		return nil, fmt.Errorf("write the plan of %s: %w", c.plan.Name, err)
 	}
-	printed, stdout := io.Pipe()
-	var reading sync.WaitGroup
-	reading.Go(func() {
-		values := json.NewDecoder(printed)
-		for value := new(T); values.Decode(value) == nil; value = new(T) {
-			if isResult == nil || isResult(value) {
-				last = value
-			}
+	process := suite.Call{
+		Checker: c.checker, Args: args, Files: make(map[string]func(string) error),
+		Env: append(environment(), rundir.IDVariable+"="+c.runID), Grace: endLimit(c.plan), Say: c.say,
+	}
+	switch args[0] {
+	case "run":
+		process.Files["config"] = func(path string) error { return harness.SavePlan(&c.plan, path) }
+	case "explore":
+		process.Files["after"] = func(path string) error { return rundir.WriteJSON(path, c.after) }
+		process.Files["config"] = func(path string) error {
+			keys, err := encodeKeys(c.plan, c.keys)
+			return errors.Join(err, files.WriteFile(path, keys))
 		}
-		_, _ = io.Copy(io.Discard, printed) // so that the command is never blocked
-	})
+	}
 	ctx, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()
-	output, exit := child.Run(ctx, child.Command{
-		Path: c.checker, Args: slices.Concat(args, flags), Env: append(environment(), rundir.IDVariable+"="+c.runID),
-		Stop: os.Interrupt, Grace: endLimit(c.plan), IsLeashed: true, Stdout: stdout, EachLine: c.say,
-	}, maxTail)
-	_ = stdout.Close() // it returns nil
-	reading.Wait()
-	if last == nil {
-		why := cmp.Or(errors.Join(exit, ctx.Err()), errors.New("exit status 0"))
-		return nil, fmt.Errorf("checker %s returned no verdict (%w): %s", args[0], why, strings.TrimSpace(output))
-	}
-	return last, nil
-}
-
-// writeFiles writes the files of a command to dir, and returns its flags.
-func (c call) writeFiles(command, dir string) (flags []string, err error) {
-	if err := makeAbsolute(&c.plan); err != nil {
-		return nil, err
-	}
-	// The night then has the values too, which its later children need to repeat the runs of this one.
-	if err := harness.ReferToSecrets(&c.plan); err != nil {
-		return nil, err
-	}
-	config := harness.Directory(dir).Plan()
-	switch command {
-	case "run":
-		return []string{"--config", config, "--json"}, harness.SavePlan(&c.plan, config)
-	case "explore":
-		rotation := filepath.Join(dir, "rotation.json")
-		keys, err := encodeKeys(c.plan, c.keys)
-		err = errors.Join(err, files.WriteFile(config, keys), rundir.WriteJSON(rotation, c.after))
-		return []string{"--config", config, "--after", rotation, "--json"}, err
-	}
-	return []string{"--json"}, nil
+	return suite.Ask(ctx, process, isResult)
 }
 
 // endLimit is how long a run may take after its clients have ended: to heal all faults, with the ready limit for each

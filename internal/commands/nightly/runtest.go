@@ -13,20 +13,20 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// result is the result of a test, with all its runs.
+// result is the result of a test, with all its runs. Its outcome does not depend on what is expected.
 type result struct {
 	outcome results.Outcome
 	why     string
 	run     *results.NightRun
 	again   []results.NightRun
 	failed  []results.NightRun
-	took    time.Duration
+	// isSkipped is true if the test has not begun.
+	isSkipped bool
 }
 
 // runTest repeats the earlier failures of the test with an index, runs the test, and examines its new failures.
 func (j *job) runTest(ctx context.Context, index int) (r result) {
 	started := time.Now()
-	defer func() { r.took = time.Since(started) }()
 	k := j.newTracker(index)
 	t := k.test
 	done := k.remind("building " + t.System)
@@ -82,7 +82,7 @@ func (k *tracker) runSingle(ctx context.Context) result {
 			k.note(f)
 		}
 	}
-	if r.outcome == results.Invalid && !k.record.Quarantined() {
+	if r.outcome == results.Invalid && k.test.Expect == results.ExpectValid && !k.record.Quarantined() {
 		r.repeat(ctx, j, k.test)
 	}
 	k.examine(ctx, j.endOfShare(), true)
@@ -124,10 +124,8 @@ func (j *job) runSingle(ctx context.Context, t Test) (r result) {
 		}
 	}
 	switch {
-	case t.Expect == results.ExpectInvalid && !r.detected(t.By):
-		r.outcome = results.Missed
-	case t.Expect != results.ExpectValid && r.run.Verdict == string(checkers.Invalid):
-		r.outcome = results.Foreseen
+	case r.detected(nil) && !r.detected(t.By):
+		r.outcome = results.Unknown // The violation is that of another bug.
 	case r.run.Verdict == string(checkers.Valid) && !t.Plan.Faultless() && len(r.run.Faults) == 0:
 		r.outcome = results.Calm
 	default:

@@ -93,7 +93,7 @@ func (j *job) withFallback(t Test, r result) result {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.record.Notes = append(j.record.Notes, fallbackNote(t.System, r.why))
-	return result{why: text.Short(mask.Lines(r.why), maxReason), took: r.took}
+	return result{why: text.Short(mask.Lines(r.why), maxReason)}
 }
 
 // systemName names the system of a plan. It does not have the directory of a working copy, because that may differ from

@@ -55,7 +55,8 @@ func TestASavedTestIsUnknownWhileTheCheckOfItsFailureIsLost(t *testing.T) {
 				Name: plan.Name, Started: time.Now().Add(time.Second), Tests: 12, Decided: 12, LostChecks: []string{"invariants"},
 			})
 		}
-		if got := suite.Run(t.Context(), []regress.Saved{{Name: "."}})[0]; got.Status != want || got.Runs != 2 || got.Variants != 12 {
+		got, status := suite.Run(t.Context(), []regress.Saved{{Name: "."}})
+		if status != want || got[0].Result != want.String() || got[0].Runs != 2 || got[0].Variants != 12 {
 			t.Errorf("%q: got %+v, want %s", kind, got, want)
 		}
 	}
@@ -79,8 +80,8 @@ func TestNeitherOtherRunsNorVariantsMakeUpForAnUndecidedRun(t *testing.T) {
 			}
 			return harness.StatusValid, nil
 		}
-		got := suite.Run(t.Context(), []regress.Saved{{Name: "."}})[0]
-		if got.Status != want || want == harness.StatusValid && runs != suite.Repeat+undecided {
+		got, status := suite.Run(t.Context(), []regress.Saved{{Name: "."}})
+		if status != want || want == harness.StatusValid && runs != suite.Repeat+undecided {
 			t.Errorf("with %d undecided runs of %d: got %+v, want %s", undecided, runs, got, want)
 		}
 	}

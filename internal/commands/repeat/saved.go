@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
+	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -40,39 +41,60 @@ type Suite struct {
 	Out     io.Writer
 }
 
-// Result is the verdict of a saved test, with the numbers of its runs and of its decided variants.
+// Result is the result of a saved test, as checker regress prints it with --json.
 type Result struct {
-	tally.Verdict
-	Runs, Variants int
-	Took           time.Duration
+	Name   string        `json:"name" mask:"-"`
+	Result string        `json:"result" mask:"-"`
+	Passed bool          `json:"passed"`
+	Reason string        `json:"reason,omitempty"`
+	Took   time.Duration `json:"took,omitempty"`
+	Runs   int           `json:"runs,omitempty"`
+	// Variants is the number of variants that were decided besides the runs.
+	Variants int `json:"variants,omitempty"`
 }
 
-// Run runs each test, and then its variants unless it has failed.
-func (s Suite) Run(ctx context.Context, tests []regress.Saved) []Result {
-	results := make([]Result, len(tests))
-	deadline := time.Now().Add(savedTestsTime)
+// Run returns the results of the tests that have begun before the end of ctx, and the worst status.
+func (s Suite) Run(ctx context.Context, tests []regress.Saved) (all []Result, worst harness.Status) {
+	cases := make([]suite.Case[Result], len(tests))
 	for i, test := range tests {
-		test.Plan.Runs = s.Runs
-		began := time.Now()
-		var counted tally.Tally
-		var remark string
-		err := s.repeat(ctx, test, &counted)
-		runs := counted.Tests()
-		if err == nil && counted.Count(tally.Violation)+counted.Count(tally.Failed) == 0 && ctx.Err() == nil {
-			// Equal shares would cut off the variants of a long test, although most tests need little of theirs.
-			share := time.Until(deadline) - time.Duration(len(tests)-i-1)*MinTime
-			remark, err = s.vary(ctx, test, share, &counted)
-		}
-		if ctx.Err() != nil {
-			counted.Interrupt()
-		}
-		results[i] = Result{counted.Verdict(), runs, counted.Tests() - runs, time.Since(began)}
-		results[i].Reason += remark
-		if err != nil {
-			results[i].Verdict = tally.Verdict{Status: harness.StatusFailed, Reason: err.Error()}
+		// Equal shares would cut off the variants of a long test, although most tests need little of theirs.
+		end := time.Now().Add(savedTestsTime - time.Duration(len(tests)-i-1)*MinTime)
+		cases[i].Test = func(ctx context.Context) (results.Outcome, Result, error) {
+			verdict, runs, variants := s.test(ctx, test, end)
+			r := Result{Name: test.Name, Reason: verdict.Reason, Runs: runs, Variants: variants}
+			return suite.OutcomeOf(verdict.Status), r, nil
 		}
 	}
-	return results
+	worst, _ = suite.Run(ctx, cases, 1, func(done suite.Result[Result]) error { // Nothing returns an error.
+		r := done.Details
+		r.Result = string(done.Outcome)
+		r.Passed = done.Outcome == results.Valid
+		r.Took = done.Took
+		all = append(all, r)
+		return nil
+	})
+	return all, worst
+}
+
+// test runs a test, and then its variants until end unless it has failed.
+func (s Suite) test(ctx context.Context, test regress.Saved, end time.Time) (v tally.Verdict, runs, variants int) {
+	test.Plan.Runs = s.Runs
+	var counted tally.Tally
+	var remark string
+	err := s.repeat(ctx, test, &counted)
+	runs = counted.Tests()
+	if err == nil && counted.Count(tally.Violation)+counted.Count(tally.Failed) == 0 && ctx.Err() == nil {
+		remark, err = s.vary(ctx, test, time.Until(end), &counted)
+	}
+	if ctx.Err() != nil {
+		counted.Interrupt()
+	}
+	v = counted.Verdict()
+	v.Reason += remark
+	if err != nil {
+		v = tally.Verdict{Status: harness.StatusFailed, Reason: err.Error()}
+	}
+	return v, runs, counted.Tests() - runs
 }
 
 // maxUndecidedRuns is the number of undecided runs at which a test is unknown, unless more runs than that are wanted.
