@@ -2,13 +2,13 @@ package cli
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // bisectStatus has the exit status of each outcome.
@@ -49,7 +49,7 @@ or the bad commit does not fail, 3 the harness failed.`,
 				return err
 			}
 			options.Out = progressTo(cmd, cmd.ErrOrStderr())
-			result, err := bisect.Run(cmd.Context(), options)
+			result, err := bisectRun(cmd.Context(), options)
 			if err != nil {
 				return err
 			}
@@ -80,8 +80,8 @@ or the bad commit does not fail, 3 the harness failed.`,
 const maxListedCommits = 20
 
 func describeBisection(result *bisect.Result) string {
-	var text strings.Builder
-	line := func(label string, value any) { fmt.Fprintf(&text, "%-9s%s\n", label, mask.Lines(fmt.Sprint(value))) }
+	var rows [][]string
+	line := func(label string, value any) { rows = append(rows, []string{label, mask.Lines(fmt.Sprint(value))}) }
 	line("result", result.Evidence)
 	label := "suspect"
 	if result.Outcome == bisect.Found {
@@ -97,5 +97,5 @@ func describeBisection(result *bisect.Result) string {
 	for _, note := range result.Notes {
 		line("note", note)
 	}
-	return text.String()
+	return reports.Table(rows, len("suspect"))
 }

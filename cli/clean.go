@@ -10,14 +10,9 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/clusters/docker"
-	"github.com/capsize-raft/capsize/internal/clusters/kubernetes"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
-	"github.com/capsize-raft/capsize/internal/clusters/local"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh"
-	"github.com/capsize-raft/capsize/internal/commands/nightly"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 func newClean() *cobra.Command {
@@ -50,6 +45,12 @@ A run with a file called "keep" in its directory remains complete.`,
 			if err != nil {
 				return err
 			}
+			if plan.Cluster != "ssh" {
+				ofHosts := plankey.Names(plankey.SSHKey, plankey.SSHKnownHosts, plankey.SSHConfig)
+				if err := refuse(cmd, "without --hosts", ofHosts...); err != nil {
+					return err
+				}
+			}
 			if maxSize == "" {
 				return clean(cmd, plan, force)
 			}
@@ -57,12 +58,12 @@ A run with a file called "keep" in its directory remains complete.`,
 			if err := size.UnmarshalText([]byte(maxSize)); err != nil {
 				return harness.InvalidValue("--max-size", maxSize, wanted(size))
 			}
-			_, err = nightly.LimitSize(plan.Runs, size, cmd.OutOrStdout())
+			_, err = limitSize(plan.Runs, size, cmd.OutOrStdout())
 			return errors.Join(clean(cmd, plan, force), err)
 		},
 	}
 	addPlanFlags(cmd)
-	refuseFlags(cmd, plankey.Except(plankey.Runs, plankey.Cluster, plankey.Hosts, plankey.SSHKey, plankey.SSHKnownHosts,
+	refuseAlways(cmd, plankey.Except(plankey.Runs, plankey.Cluster, plankey.Hosts, plankey.SSHKey, plankey.SSHKnownHosts,
 		plankey.SSHConfig, plankey.KubeContext, plankey.KubeNamespace)...)
 	cmd.Flags().BoolVar(&force, "force", false, "also remove active runs, and data that --keep-data kept on --hosts")
 	cmd.Flags().StringVar(&maxSize, "max-size", "", "maximum size of all results, such as 2GiB")
@@ -80,12 +81,12 @@ func clean(cmd *cobra.Command, plan harness.Plan, force bool) error {
 		}
 		nothing, problems = nothing && len(removed) == 0, append(problems, err)
 	}
-	note(cleanup.Runs(ctx, plan.Runs, force)) // first, since it waits for agents, which need their network
-	note(local.Clean(force))
-	note(cleanup.Temporary())
-	note(virtual.CleanScratch())
+	note(cleanRuns(ctx, plan.Runs, force)) // first, since it waits for agents, which need their network
+	note(cleanLocal(force))
+	note(cleanTemporary())
+	note(cleanScratch())
 
-	containers, err := docker.Clean(ctx, docker.CleanOptions{Force: force})
+	containers, err := cleanDocker(ctx, docker.CleanOptions{Force: force})
 	asked := plan.Cluster == "docker" || os.Getenv("DOCKER_HOST") != "" || os.Getenv("DOCKER_CONTEXT") != ""
 	if errors.Is(err, docker.ErrNoEngine) && !asked {
 		why := "no Docker engine is running"
@@ -98,10 +99,10 @@ func clean(cmd *cobra.Command, plan harness.Plan, force bool) error {
 	note(containers, err)
 
 	if plan.Cluster == "kubernetes" || cmd.Flags().Changed("kube-context") || cmd.Flags().Changed("kube-namespace") {
-		note(kubernetes.Clean(ctx, kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace}, force))
+		note(cleanKubernetes(ctx, kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace}, force))
 	}
 	if plan.Cluster == "ssh" {
-		hosts, err := ssh.Clean(ctx, ssh.CleanOptions{
+		hosts, err := cleanHosts(ctx, ssh.CleanOptions{
 			Hosts: plan.Hosts, Key: plan.SSHKey, KnownHosts: plan.SSHKnownHosts, Config: plan.SSHConfig, Force: force,
 		})
 		note(hosts.Removed, err)

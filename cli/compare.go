@@ -9,12 +9,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/compare"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -51,7 +47,7 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
 			}
 			runs := len(options.Systems) * len(options.Workloads) * options.Repeat
 			mentionServe(cmd, options.Plan.Runs, time.Duration(runs)*options.Plan.TimeLimit)
-			comparison, worst, err := compare.Run(cmd.Context(), options, progressTo(cmd, cmd.ErrOrStderr()))
+			comparison, worst, err := compareRun(cmd.Context(), options, progressTo(cmd, cmd.ErrOrStderr()))
 			if err != nil {
 				return err
 			}
@@ -66,7 +62,7 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
 	hideFlags(cmd, plankey.SystemFile)
-	refuseFlags(cmd, plankey.Name, plankey.SystemVersion, plankey.NodeBinary) // Each argument has its own.
+	refuseAlways(cmd, plankey.Name, plankey.SystemVersion, plankey.NodeBinary) // Each argument has its own.
 	system := cmd.Flags().Lookup("system")
 	system.Usage, system.DefValue = "first SYSTEM, before those of the arguments", ""
 	cmd.Flags().Lookup(plankey.Workload.Name).Usage = "workloads, separated by commas; the first one is measured"
@@ -81,7 +77,7 @@ func completeComparison(cmd *cobra.Command, systems []string, o *compare.Options
 		return err
 	}
 	o.Plan = plan
-	o.Command = rerunCommand(cmd, systems, "seed", "json")
+	o.Command = rerunCommand(cmd)
 	o.Systems = systems
 	first := cmp.Or(plan.SystemFile, plan.System)
 	if (cmd.Flags().Changed("system") || cmd.Flags().Changed("system-file")) && !slices.Contains(systems, first) {
@@ -100,6 +96,9 @@ func completeComparison(cmd *cobra.Command, systems []string, o *compare.Options
 		return from.withOrigin(err)
 	}
 	for i := range plans {
+		if err := refuseInVirtualTime(cmd, &plans[i]); err != nil {
+			return err
+		}
 		printWarnings(cmd, &plans[i])
 	}
 	return checkPlatform(cmd, plans[0].Cluster)
@@ -119,15 +118,4 @@ func showComparison(cmd *cobra.Command, runs string, comparison *results.Compari
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  report  %s\n  rerun   %s\n", path, comparison.Command)
 	return err
-}
-
-// rerunCommand returns the command line without some of its flags.
-func rerunCommand(cmd *cobra.Command, arguments []string, omit ...string) string {
-	line := append([]string{self.Command(), cmd.Name()}, lists.Map(arguments, words.Shell)...)
-	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if !slices.Contains(omit, f.Name) {
-			line = append(line, fmt.Sprintf("--%s=%s", f.Name, words.Shell(strings.Trim(f.Value.String(), "[]"))))
-		}
-	})
-	return strings.Join(line, " ")
 }

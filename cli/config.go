@@ -38,15 +38,15 @@ var testVariables = []string{
 }
 
 // addPlanFlags adds a flag for every key of the plan, with its default. A command passes those that it does not use to
-// [refuseFlags].
+// [refuseAlways].
 func addPlanFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
 	defer completeValues(cmd)
 	flags.StringP("config", "c", "", "configuration file (default capsize.yaml or capsize.yml, if it exists)")
-	for _, field := range planFields(harness.DefaultPlan()) {
-		name, usage := field.key.Name, field.key.Help
-		switch value := field.value.(type) {
+	for key, field := range plankey.Values(new(harness.DefaultPlan())) {
+		name, usage := key.Name, key.Help
+		switch value := field.Interface().(type) {
 		case time.Duration:
 			flags.Duration(name, value, usage)
 		case int:
@@ -69,27 +69,25 @@ func addPlanFlags(cmd *cobra.Command) {
 	}
 }
 
-type planField struct {
-	key   *plankey.Key
-	value any
-}
+// choosingFaults are the commands that choose their own faults, even if the command line was written for Maelstrom.
+var choosingFaults = []string{"explore", "simulate", "nightly", "conform"}
 
-func planFields(plan harness.Plan) []planField {
-	var fields []planField
-	for key, value := range plankey.Values(&plan) {
-		fields = append(fields, planField{key, value.Interface()})
-	}
-	return fields
-}
-
-// resolve returns a valid plan. Flags override environment variables, which override the
-// configuration file, which overrides the defaults.
-func resolve(cmd *cobra.Command) (harness.Plan, error) {
+// resolve returns a valid plan. Flags override environment variables, which override the configuration file, which
+// overrides the defaults. A command passes adjustments if it does not take all that is configured for the others.
+func resolve(cmd *cobra.Command, adjustments ...func(*harness.Plan, *sources) error) (harness.Plan, error) {
 	plan, from, err := configure(cmd)
 	if err != nil {
 		return harness.Plan{}, err
 	}
-	isForMaelstrom := cmd.Root().Annotations[forMaelstrom] != "" && cmd.Name() != "explore" // which Maelstrom lacks
+	for _, adjust := range adjustments {
+		if err := adjust(&plan, from); err != nil {
+			return harness.Plan{}, err
+		}
+	}
+	if err := refuseInVirtualTime(cmd, &plan); err != nil {
+		return harness.Plan{}, err
+	}
+	isForMaelstrom := cmd.Root().Annotations[forMaelstrom] != "" && !slices.Contains(choosingFaults, cmd.Name())
 	namesFaults := from.set[plankey.Nemesis] || plan.Schedule != "" || plan.UpgradeTo != ""
 	if isForMaelstrom && !namesFaults {
 		plan.Nemesis = []string{"none"}
@@ -176,9 +174,6 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 		return harness.Plan{}, nil, fmt.Errorf("read %s: %w", file, err)
 	}
 	from := &sources{flags: cmd.Flags(), values: v, file: file, inFile: inFile, set: plankey.SetOf(v.IsSet)}
-	if err := checkEmptyFlags(cmd.Flags(), from.isConfigured); err != nil {
-		return harness.Plan{}, nil, err
-	}
 	plan, err := decode(v)
 	if err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
@@ -431,9 +426,9 @@ func decode(v *viper.Viper) (plan harness.Plan, err error) {
 			mapstructure.StringToFloat64HookFunc())
 	})
 	if wrong, ok := errors.AsType[*mapstructure.DecodeError](err); ok {
-		for _, field := range planFields(plan) {
-			if field.key.Name == wrong.Name() {
-				return plan, harness.InvalidValue(field.key.Name, v.Get(field.key.Name), wanted(field.value))
+		for key, field := range plankey.Values(&plan) {
+			if key.Name == wrong.Name() {
+				return plan, harness.InvalidValue(key.Name, v.Get(key.Name), wanted(field.Interface()))
 			}
 		}
 	}

@@ -35,7 +35,7 @@ be tested, 64 wrong usage.`,
 			if wantsJSON(cmd) {
 				report = func(conform.Finding) {}
 			}
-			findings, err := harness.Conform(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), report)
+			findings, err := harnessConform(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), report)
 			if err != nil {
 				return err
 			}
@@ -65,7 +65,7 @@ be tested, 64 wrong usage.`,
 	// The tests of conform choose their own load and faults.
 	used := append(plankey.In(plankey.SystemGroup, plankey.ClusterGroup), plankey.Runs, plankey.Seed, plankey.Workload,
 		plankey.Consistency, plankey.Keys, plankey.OpsPerKey, plankey.KeyDistribution, plankey.RecoveryLimit, plankey.Nemesis)
-	refuseFlags(cmd, append(plankey.Except(used...), plankey.LinkDelay)...)
+	refuseAlways(cmd, append(plankey.Except(used...), plankey.LinkDelay)...)
 	hideFlags(cmd, plankey.Nemesis)
 	return cmd
 }
@@ -73,30 +73,25 @@ be tested, 64 wrong usage.`,
 // resolveConform is like [resolve], but leaves out the faults and the virtual time that other commands may be
 // configured to use.
 func resolveConform(cmd *cobra.Command) (harness.Plan, error) {
-	plan, from, err := configure(cmd)
-	if err != nil {
-		return harness.Plan{}, err
-	}
-	if from.origin(plankey.Nemesis) == byFlag && !slices.Equal(plan.Nemesis, []string{"none"}) {
-		return harness.Plan{}, harness.InvalidValue("--nemesis", strings.Join(plan.Nemesis, ","),
-			"none, because conform chooses its own faults")
-	}
-	plan.Nemesis = []string{"none"}
-	plan.Schedule = ""
-	if plan.Cluster == plans.Virtual {
+	return resolve(cmd, func(plan *harness.Plan, from *sources) error {
+		if from.origin(plankey.Nemesis) == byFlag && !slices.Equal(plan.Nemesis, []string{"none"}) {
+			return harness.InvalidValue("--nemesis", strings.Join(plan.Nemesis, ","),
+				"none, because conform chooses its own faults")
+		}
+		plan.Nemesis = []string{"none"}
+		plan.Schedule = ""
+		if plan.Cluster != plans.Virtual {
+			return nil
+		}
 		if from.origin(plankey.Cluster) == byFlag {
-			return harness.Plan{}, harness.InvalidValue("--cluster", plan.Cluster,
+			return harness.InvalidValue("--cluster", plan.Cluster,
 				"one of "+strings.Join(harness.Clusters(), ", ")+", because conform tests real processes")
 		}
-		plan.Cluster = harness.DefaultCluster(&plan)
+		plan.Cluster = harness.DefaultCluster(plan)
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: conform tests real processes, so it uses the cluster %s instead of %s\n",
 			plan.Cluster, plans.Virtual)
-	}
-	if err := harness.Validate(&plan); err != nil {
-		return harness.Plan{}, from.withOrigin(err)
-	}
-	printWarnings(cmd, &plan)
-	return plan, checkPlatform(cmd, plan.Cluster)
+		return nil
+	})
 }
 
 // writeFinding prints a finding, and for a broken guarantee what it requires and where its report is.

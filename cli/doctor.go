@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func newDoctor(status *harness.Status) *cobra.Command {
@@ -32,7 +32,7 @@ supported, or no fault is, 3 the run does not work. The last line says why.`,
 			if err != nil {
 				return err
 			}
-			survey, err := harness.Doctor(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()))
+			survey, err := harnessDoctor(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()))
 			if survey == nil {
 				return err
 			}
@@ -83,9 +83,7 @@ func conclusion(fit harness.Fit) string {
 
 func writeSupport(out io.Writer, cluster string, faults []schedule.FaultSupport) error {
 	supported := 0
-	var text strings.Builder
-	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(table, "FAULT\tPARAMETERS\tWORKS\tHOW, OR WHY NOT")
+	rows := [][]string{{"FAULT", "PARAMETERS", "WORKS", "HOW, OR WHY NOT"}}
 	for _, f := range faults {
 		answer, how := "yes", cmp.Or(f.How, "signals of the parent process")
 		if !f.Works {
@@ -93,11 +91,8 @@ func writeSupport(out io.Writer, cluster string, faults []schedule.FaultSupport)
 		} else {
 			supported++
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", f.Fault, f.With, answer, how)
+		rows = append(rows, []string{f.Fault, f.With, answer, how})
 	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	fmt.Fprintf(&text, "\n%d of %d are supported on this %s cluster\n", supported, len(faults), cluster)
-	return printWrapped(out, text.String())
+	total := fmt.Sprintf("\n%d of %d are supported on this %s cluster\n", supported, len(faults), cluster)
+	return printWrapped(out, reports.Table(rows)+total)
 }

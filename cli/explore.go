@@ -116,7 +116,7 @@ func (f *searchFlags) addTo(cmd *cobra.Command, budget, shrink time.Duration) {
 // explore runs the search of a plan, and shows its result.
 func (f *searchFlags) explore(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
 	if f.options.Base != "" && plan.Cluster != plans.Virtual {
-		return &harness.UsageError{Reason: "--base has no effect without --cluster virtual: omit it"}
+		return refuse(cmd, "without --cluster virtual", "base")
 	}
 	to, err := webhook(cmd)
 	if err != nil {
@@ -171,7 +171,7 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options
 			// The night that has started this search reads the results so far. If it has ended, nobody needs them.
 			o.Interim = func(e *results.Exploration) { _ = printJSON(cmd.OutOrStdout(), "the result so far", e) }
 		}
-		return search.Run(cmd.Context(), harness.Runner{}, o)
+		return searchRun(cmd.Context(), harness.Runner{}, o)
 	}
 	changed, err := readChanges(cmd.Context(), o)
 	if err != nil {
@@ -188,7 +188,7 @@ func runExploration(cmd *cobra.Command, workers *workerOptions, o search.Options
 // complete validates the flags, and derives the other options from them, except for the plan.
 func (f *searchFlags) complete(cmd *cobra.Command) error {
 	o, hasFlag := &f.options, cmd.Flags().Changed
-	shard, err := f.workers.part()
+	shard, err := nightly.ParseShard(cmp.Or(f.workers.shard, "1/1"))
 	if err != nil {
 		return err
 	}
@@ -204,10 +204,10 @@ func (f *searchFlags) complete(cmd *cobra.Command) error {
 	o.Near = o.Tests > 0
 	o.TriesAllRules = !hasFlag("budget")
 	o.Shard, o.Shards = shard.Nth, shard.Of
-	for _, key := range plankey.All {
-		isOfScript := key.Is(plankey.ChoosesFaults) || key == plankey.TimeLimit
-		if o.Rule != "" && isOfScript && hasFlag(key.Name) {
-			return &harness.UsageError{Reason: "the script of --rule chooses its faults and its time: omit --" + key.Name}
+	if o.Rule != "" {
+		ofScript := plankey.Names(append(plankey.Except(plankey.Lacking(plankey.ChoosesFaults)...), plankey.TimeLimit)...)
+		if err := refuse(cmd, "with --rule, whose script chooses its faults and its time", ofScript...); err != nil {
+			return err
 		}
 	}
 	switch {
@@ -248,7 +248,7 @@ func readChanges(ctx context.Context, o search.Options) (*changes.Set, error) {
 	if o.Plan.Cluster != plans.Virtual {
 		return nil, nil
 	}
-	described, err := harness.RunOptions{Out: o.Out, Installed: true}.Describe(ctx, o.Plan)
+	described, err := describePlan(harness.RunOptions{Out: o.Out, Installed: true}, ctx, o.Plan)
 	if err != nil {
 		return nil, err
 	}

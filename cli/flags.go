@@ -42,17 +42,17 @@ func values(key *plankey.Key) []string {
 
 // completeValues lets a shell complete the values of the flags of a plan.
 func completeValues(cmd *cobra.Command) {
-	for _, field := range planFields(harness.DefaultPlan()) {
-		words := values(field.key)
+	for key, field := range plankey.Values(new(harness.DefaultPlan())) {
+		words := values(key)
 		if words == nil {
 			continue
 		}
 		directive := cobra.ShellCompDirectiveNoFileComp
-		if field.key == plankey.System {
+		if key == plankey.System {
 			directive = cobra.ShellCompDirectiveDefault // files, if no name fits
 		}
 		// It only fails for an unknown flag.
-		_ = cmd.RegisterFlagCompletionFunc(field.key.Name, completeWords(words, field.value, directive))
+		_ = cmd.RegisterFlagCompletionFunc(key.Name, completeWords(words, field.Interface(), directive))
 	}
 }
 
@@ -68,22 +68,6 @@ func hideFlags(cmd *cobra.Command, keys ...*plankey.Key) {
 	for _, key := range keys {
 		cmd.Flags().Lookup(key.Name).Hidden = true
 	}
-}
-
-// refuseFlags hides the flags of the keys that have no effect on a command, and makes each of them a usage error. A
-// configuration file or a variable may still set such a key, because other commands read them too.
-func refuseFlags(cmd *cobra.Command, keys ...*plankey.Key) {
-	for _, key := range keys {
-		flag := cmd.Flag(key.Name)
-		flag.Hidden = true
-		flag.Value = refusedValue{flag.Value}
-	}
-}
-
-type refusedValue struct{ pflag.Value }
-
-func (refusedValue) Set(string) error {
-	return errors.New("the flag has no effect on this command, so omit it")
 }
 
 // hideSearchedDefaults removes the defaults that a search does not use from the help of a command.

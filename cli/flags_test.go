@@ -13,14 +13,15 @@ import (
 )
 
 func TestTheTableHasOneRowForEachFieldOfThePlan(t *testing.T) {
-	fields := planFields(harness.DefaultPlan())
-	if len(fields) != len(plankey.All) {
-		t.Errorf("the plan has %d fields, and the table %d rows", len(fields), len(plankey.All))
-	}
-	for _, field := range fields {
-		if field.key == nil || field.key.Help == "" {
-			t.Errorf("the field with the default %v has the row %+v", field.value, field.key)
+	fields := 0
+	for key, field := range plankey.Values(new(harness.DefaultPlan())) {
+		fields++
+		if key == nil || key.Help == "" {
+			t.Errorf("the field with the default %v has the row %+v", field, key)
 		}
+	}
+	if fields != len(plankey.All) {
+		t.Errorf("the plan has %d fields, and the table %d rows", fields, len(plankey.All))
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/draft"
 	"github.com/capsize-raft/capsize/internal/systems/command"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 const initHelp = `Create a system file with comments, by default system.yaml, and its schema for
@@ -236,13 +237,15 @@ func (f projectFile) create() error {
 }
 
 func writeTrials(out io.Writer, trials []command.Trial) (wrong int) {
+	var rows [][]string
 	for _, t := range trials {
-		fmt.Fprintf(out, "%-4s  %-40s  %s\n", t.Outcome, t.Operation, t.Meaning)
+		rows = append(rows, []string{string(t.Outcome), t.Operation, t.Meaning})
 		if t.Wrong != "" {
 			wrong++
-			fmt.Fprintf(out, "%-4s  %-40s  WRONG: %s\n", "", "", t.Wrong)
+			rows = append(rows, []string{"", "", "WRONG: " + t.Wrong})
 		}
 	}
-	fmt.Fprintf(out, "\n%d of %d operations returned the result of a correct store\n", len(trials)-wrong, len(trials))
+	fmt.Fprintf(out, "%s\n%d of %d operations returned the result of a correct store\n", reports.Table(rows, 4, 40),
+		len(trials)-wrong, len(trials))
 	return wrong
 }

@@ -2,14 +2,13 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // aboutSystems describes the built-in systems. One that another program has registered is listed by its name alone.
@@ -81,11 +80,11 @@ one with (system file) needs its requests in such a file.`,
 				return err
 			}
 			names := harness.Workloads()
-			if from.origin(plankey.System) == byFlag || from.origin(plankey.SystemFile) == byFlag {
+			if slices.ContainsFunc(plankey.Names(plankey.In(plankey.SystemGroup)...), cmd.Flags().Changed) {
 				names = slices.DeleteFunc(names, func(name string) bool {
 					plan.Workload = name
 					plan.Consistency = ""
-					invalid := harness.Validate(&plan)
+					invalid := checkWorkload(&plan)
 					if wrong, ok := errors.AsType[*harness.UsageError](invalid); !ok || wrong.Key != "workload" {
 						err = invalid
 					}
@@ -101,7 +100,7 @@ one with (system file) needs its requests in such a file.`,
 	}
 	addPlanFlags(cmd)
 	showOnly(cmd, plankey.System)
-	refuseFlags(cmd, plankey.Except(plankey.In(plankey.SystemGroup)...)...)
+	refuseAlways(cmd, plankey.Except(plankey.In(plankey.SystemGroup)...)...)
 	cmd.Flags().Lookup("config").Hidden = true
 	cmd.Flags().Lookup("system").DefValue = ""
 	return cmd
@@ -109,14 +108,9 @@ one with (system file) needs its requests in such a file.`,
 
 // twoColumns returns names and their descriptions in two columns, below their headings.
 func twoColumns(nameHeading, aboutHeading string, names []string, about func(name string) string) string {
-	width := len(nameHeading)
+	rows := [][]string{{nameHeading, aboutHeading}}
 	for _, name := range names {
-		width = max(width, len(name))
+		rows = append(rows, []string{name, about(name)})
 	}
-	var text strings.Builder
-	fmt.Fprintf(&text, "%-*s  %s\n", width, nameHeading, aboutHeading)
-	for _, name := range names {
-		fmt.Fprintf(&text, "%-*s  %s\n", width, name, about(name))
-	}
-	return text.String()
+	return reports.Table(rows)
 }

@@ -184,7 +184,7 @@ fault did not take effect), 3 the harness failed, 64 wrong usage.`,
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		announceBuilds(cmd)
-		return checkEmptyFlagsEarly(cmd.Flags())
+		return refuseEmptyFlags(cmd)
 	}
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetUsageFunc(func(cmd *cobra.Command) error {

@@ -55,7 +55,7 @@ func inNamespace(cmd *cobra.Command, plan *harness.Plan, to *url.URL, status *ha
 	if os.Geteuid() == 0 || plan.Cluster != "local" && plan.Cluster != "netns" {
 		return false, nil
 	}
-	needsAddresses, err := harness.BuildForNamespace(cmd.Context(), plan)
+	needsAddresses, err := buildForNamespace(cmd.Context(), plan)
 	if !needsAddresses {
 		return false, nil // the run meets the error again, and records it
 	}

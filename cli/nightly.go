@@ -9,16 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
@@ -42,11 +38,8 @@ type nightFlags struct {
 	resume   bool
 	list     bool
 	collect  bool
-	system   string
 	search   bool
-	// plan has the flags of a run, from which --search reads its plan.
-	plan    *cobra.Command
-	workers workerOptions
+	workers  workerOptions
 }
 
 const nightlyHelp = `With --search, run the search of checker explore on one system for the whole
@@ -71,16 +64,17 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
 earlier failure is gone. Quarantined tests are ignored.`
 
 func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
-	flags := nightFlags{workers: workerOptions{pod: pod}, plan: new(cobra.Command)}
+	flags := nightFlags{workers: workerOptions{pod: pod}}
 	cmd := &cobra.Command{
 		Use:   "nightly [MATRIX]",
 		Short: "Run a night of tests, and say which failures are new",
 		Long:  nightlyHelp,
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := flags.completeSystem(cmd, args); err != nil {
-				return err
-			}
+			// A night has its own defaults for these keys, so it takes them only from the flags.
+			flags.seed, _ = cmd.Flags().GetUint64(plankey.Seed.Name)
+			flags.runs, _ = cmd.Flags().GetString(plankey.Runs.Name)
+			flags.seed = cmp.Or(flags.seed, seedOfToday())
 			matrix, err := loadMatrix(cmd, args, flags)
 			if err != nil {
 				return err
@@ -101,17 +95,17 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.SortFlags = false
-	f.StringVar(&flags.system, "system", "",
-		"system or system file to test instead of a MATRIX (default that of checker run)")
+	addPlanFlags(cmd)
+	showOnly(cmd, plankey.System, plankey.Seed, plankey.Runs)
+	f.Lookup("config").Hidden = true
+	f.Lookup("system").Usage = "system or system file to test instead of a MATRIX (default that of checker run)"
+	f.Lookup("system").DefValue = ""
+	f.Lookup("image").DefValue = ""
+	f.Lookup("seed").Usage = "seed of the order and the runs (default the date)"
 	f.BoolVar(&flags.search, "search", false,
 		"instead of a MATRIX, search the system for the whole budget, also in virtual time if it can run there")
-	f.StringVar(&flags.system, "system-file", "", "")
-	hideFlags(cmd, plankey.SystemFile)
 	f.StringSliceVar(&flags.only, "only", nil, "run only the tests that match these patterns, such as 'etcd-*'")
 	f.IntVar(&flags.repeat, "repeat", 0, "how often a failure is repeated (default that of the matrix)")
-	f.Uint64Var(&flags.seed, "seed", 0, "seed of the order and the runs (default the date)")
-	f.StringVar(&flags.runs, "runs", "runs", "directory for the results")
 	f.IntVar(&flags.keepDays, "keep-days", 0,
 		"days until a valid run is reduced to its reports; 0 for at the end (default that of the matrix)")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
@@ -125,7 +119,6 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	addQuietFlag(cmd)
 	addNotifyFlag(cmd)
 	cmd.MarkFlagsMutuallyExclusive("search", "workers")
-	addSearchFlags(cmd, flags.plan)
 	cmd.AddCommand(newMerge(status))
 	return cmd
 }
@@ -146,7 +139,7 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 			if err != nil {
 				return err
 			}
-			night, dir, err := nightly.Merge(runs, args)
+			night, dir, err := mergeNights(runs, args)
 			if err != nil {
 				return incompleteNight(cmd, night, err, status)
 			}
@@ -180,14 +173,39 @@ func reportNight(cmd *cobra.Command, night *results.Night, dir string, status *h
 	return printReport(cmd, night)
 }
 
-// completeSystem chooses the system of checker run for a night that has neither a matrix, a system nor --search.
-func (f *nightFlags) completeSystem(cmd *cobra.Command, args []string) error {
-	if f.search || len(args) > 0 || cmd.Flags().Changed("system") || cmd.Flags().Changed("system-file") {
-		return nil
+// chooseMatrix returns the searches that --search asks for, the matrix of the argument, or one for the system.
+func chooseMatrix(cmd *cobra.Command, args []string, isSearch bool) (*nightly.Matrix, error) {
+	if isSearch && len(args) > 0 {
+		return nil, &harness.UsageError{Reason: "--search replaces a MATRIX, in which the key explore asks for a search"}
 	}
-	plan, _, err := configure(f.plan)
-	f.system = cmp.Or(plan.SystemFile, plan.System)
-	return err
+	if isSearch {
+		plan, err := resolve(cmd)
+		return nightly.Searches(plan), cmp.Or(err, refuse(cmd, "with --search, which runs variants instead", "repeat"))
+	}
+	ofSearch := plankey.Names(plankey.Except(plankey.System, plankey.SystemFile, plankey.Seed, plankey.Runs)...)
+	if hasWorkers(cmd) {
+		ofSearch = lists.Filter(ofSearch, func(name string) bool { return !slices.Contains(clusterKeys, name) })
+	}
+	const when = "without --search, because a matrix has such options under its key plan"
+	if err := refuse(cmd, when, append(ofSearch, "config")...); err != nil {
+		return nil, err
+	}
+	if len(args) > 0 {
+		if err := refuse(cmd, "beside a MATRIX, which names its own systems", "system", "system-file"); err != nil {
+			return nil, err
+		}
+		return nightly.Load(args[0])
+	}
+	plan, _, err := configure(cmd)
+	if err != nil {
+		return nil, err
+	}
+	system := cmp.Or(plan.SystemFile, plan.System)
+	if !cmd.Flags().Changed("system") && !cmd.Flags().Changed("system-file") {
+		// The workers and the command that repeats the night do not get the configuration. Any text is valid.
+		_ = cmd.Flags().Set("system", system)
+	}
+	return matrixOfSystem(system)
 }
 
 // matrixOfSystem returns a matrix in which each workload of a system runs under the default faults.
@@ -209,7 +227,7 @@ func matrixOfSystem(system string) (*nightly.Matrix, error) {
 }
 
 func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
-	matrix, err := chooseMatrix(cmd, args, flags)
+	matrix, err := chooseMatrix(cmd, args, flags.search)
 	if err != nil {
 		return nil, err
 	}
@@ -225,17 +243,11 @@ func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.M
 	if cmd.Flags().Changed("keep-days") {
 		matrix.Keep.Days = flags.keepDays
 	}
-	if flags.parallel < 0 || flags.parallel > 1000 {
-		return nil, harness.InvalidValue("--parallel", flags.parallel, "0 to 1000")
-	}
-	return matrix, matrix.Validate()
+	return matrix, cmp.Or(validateParallel(flags.parallel), matrix.Validate())
 }
 
-// seedOf returns the seed of the command line, or the date.
-func (f nightFlags) seedOf() uint64 {
-	if f.seed != 0 {
-		return f.seed
-	}
+// seedOfToday returns the date as a number.
+func seedOfToday() uint64 {
 	year, month, day := time.Now().UTC().Date()
 	return uint64(year*10000 + int(month)*100 + day)
 }
@@ -254,8 +266,8 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 	}
 	ctx, stop := context.WithCancel(cmd.Context())
 	defer stop()
-	return nightly.Run(ctx, nightly.Options{
-		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seedOf(), Parallel: flags.parallel,
+	return nightlyRun(ctx, nightly.Options{
+		Matrix: matrix, Runs: flags.runs, Only: flags.only, Seed: flags.seed, Parallel: flags.parallel,
 		Resume: flags.resume, Checker: program, IsWorker: flags.workers.pod != nil,
 		Command: rerunNightly(cmd, flags), Run: nightly.Process(program), Out: progressTo(cmd, textOutput(cmd)),
 		Prepare: func(ctx context.Context, plan *harness.Plan) error {
@@ -280,7 +292,6 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 }
 
 func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*results.Night, string, error) {
-	flags.seed = flags.seedOf() // the date may change meanwhile
 	tests, _, err := nightly.Tests(matrix, flags.only, flags.seed)
 	if err != nil {
 		return nil, "", err
@@ -296,7 +307,7 @@ func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags
 		nightly: true, collect: flags.collect,
 	}
 	d.matrix, d.bugs = matrix.Files()
-	if flags.system == "" {
+	if cmd.Flags().NArg() > 0 {
 		d.arguments = []string{d.matrix}
 	}
 	var dir string
@@ -309,38 +320,25 @@ func nightOnWorkers(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags
 
 // rerunNightly returns the command line that repeats the nightly run.
 func rerunNightly(cmd *cobra.Command, flags nightFlags) string {
-	line := append([]string{self.Command(), cmd.Name()}, lists.Map(cmd.Flags().Args(), words.Shell)...)
-	for _, pattern := range flags.only {
-		line = append(line, "--only='"+strings.ReplaceAll(pattern, "'", "")+"'")
+	omit := []string{"runs", "quiet", "resume", "keep-days", "parallel", "collect", "workers", "worker-cpus"}
+	if !flags.search {
+		omit = append(omit, clusterKeys...) // They place the workers.
 	}
-	if flags.system != "" {
-		line = append(line, "--system="+words.Shell(flags.system))
-	}
-	if flags.search {
-		line = append(line, searchArguments(cmd, flags.plan)...)
-	}
-	if flags.workers.shard != "" {
-		line = append(line, "--shard="+flags.workers.shard)
-	}
-	return strings.Join(append(line, "--seed="+strconv.FormatUint(flags.seedOf(), 10)), " ")
+	return fmt.Sprintf("%s --seed=%d", rerunCommand(cmd, omit...), flags.seed)
 }
 
 func listTests(out io.Writer, matrix *nightly.Matrix, flags nightFlags) error {
-	tests, leftOut, err := nightly.Tests(matrix, flags.only, flags.seedOf())
+	tests, leftOut, err := nightly.Tests(matrix, flags.only, flags.seed)
 	if err != nil {
 		return err
 	}
-	table := tabwriter.NewWriter(out, 0, 4, 2, ' ', 0)
+	var rows [][]string
 	var total time.Duration
 	for _, t := range tests {
-		fmt.Fprintf(table, "%s\tseed %d\t%s\n", t.Name, t.Plan.Seed, t.Plan.TimeLimit)
+		rows = append(rows, []string{t.Name, fmt.Sprint("seed ", t.Plan.Seed), t.Plan.TimeLimit.String()})
 		total += t.Plan.TimeLimit
 	}
-	if err := table.Flush(); err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(out,
-		"%s with a total time limit of %s; %s skipped, not supported by the system\n",
-		words.Plural(len(tests), "test"), total, words.Plural(leftOut, "combination"))
+	_, err = fmt.Fprintf(out, "%s%s with a total time limit of %s; %s skipped, not supported by the system\n",
+		reports.Table(rows), words.Plural(len(tests), "test"), total, words.Plural(leftOut, "combination"))
 	return err
 }

@@ -14,8 +14,7 @@ func TestTheCommandOfANightHasNoObviousSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// The command has the flags of its own plan.
-	line := rerunNightly(cmd, nightFlags{search: true, plan: cmd})
+	line := rerunNightly(cmd, nightFlags{search: true})
 	if strings.Contains(line, "hunter") || !strings.Contains(line, "DB_PASSWORD=secret(env:DB_PASSWORD),MODE=fast,API_TOKEN=secret(env:TOKEN)") {
 		t.Errorf("the command is %s", line)
 	}

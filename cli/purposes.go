@@ -1,10 +1,10 @@
 package cli
 
 import (
-	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
+
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // purpose leads from what a user wants to a command line, which lacks the name of the program.
@@ -32,14 +32,11 @@ var purposes = []purpose{
 
 // purposeTable returns the purposes for the help.
 func purposeTable() string {
-	var text strings.Builder
-	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "  TO\tRUN")
+	rows := [][]string{{"  TO", "RUN"}}
 	for _, p := range purposes {
-		fmt.Fprintf(table, "  %s\tchecker %s\n", p.goal, p.command)
+		rows = append(rows, []string{"  " + p.goal, "checker " + p.command})
 	}
-	_ = table.Flush() // It writes to memory.
-	return text.String()
+	return reports.Table(rows)
 }
 
 // hasPurpose reports whether the table leads to a command.

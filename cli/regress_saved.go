@@ -42,7 +42,7 @@ func saveTest(cmd *cobra.Command, names []string, flags regressFlags) error {
 			"one name for the test, of letters, digits and dashes, such as lost-write")
 	}
 	dir := filepath.Join(flags.corpus, names[0])
-	variables, err := regress.Save(run, dir)
+	variables, err := regressSave(run, dir)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func runInChild(cmd *cobra.Command, plan harness.Plan, verbose bool, command ...
 	if onGitHub() && !wantsJSON(cmd) {
 		out = os.Stdout // the child escapes what it prints, except for its own annotations
 	}
-	err = call.Show(cmd.Context(), out)
+	err = showCall(call, cmd.Context(), out)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return harness.Status(exit.ExitCode()), nil
 	}

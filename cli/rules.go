@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func newRules(status *harness.Status) *cobra.Command {
@@ -56,7 +56,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 			if len(names) == 0 { // all rules take minutes
 				mentionServe(cmd, options.Plan.Runs, cmp.Or(options.RulesBudget, time.Hour))
 			}
-			result, err := search.Rules(cmd.Context(), harness.Runner{}, options, names)
+			result, err := searchRules(cmd.Context(), harness.Runner{}, options, names)
 			if err != nil {
 				return err
 			}
@@ -73,7 +73,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 	addQuietFlag(cmd)
 	addPlanFlags(cmd)
 	// The script of each rule chooses these values.
-	refuseFlags(cmd, plankey.Nodes, plankey.Workload, plankey.Nemesis, plankey.Schedule, plankey.TimeLimit,
+	refuseAlways(cmd, plankey.Nodes, plankey.Workload, plankey.Nemesis, plankey.Schedule, plankey.TimeLimit,
 		plankey.UpgradeTo, plankey.NemesisInterval, plankey.NemesisOverlap, plankey.Swarm, plankey.OptionalFaults,
 		plankey.MinOK, plankey.Stagger)
 	return cmd
@@ -93,14 +93,13 @@ func completeRules(cmd *cobra.Command, o *search.Options) error {
 }
 
 func listRules(out io.Writer) error {
-	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	topic := ""
-	for _, rule := range rules.All {
-		if rule.Topic != topic {
-			topic = rule.Topic
-			fmt.Fprintln(table, topic)
+	var rows [][]string
+	for i, rule := range rules.All {
+		if i == 0 || rule.Topic != rules.All[i-1].Topic {
+			rows = append(rows, []string{rule.Topic})
 		}
-		fmt.Fprintf(table, "  %s\t%s (%s)\n", rule.Name, rule.Statement, rule.Section)
+		rows = append(rows, []string{"  " + rule.Name, fmt.Sprintf("%s (%s)", rule.Statement, rule.Section)})
 	}
-	return table.Flush()
+	_, err := io.WriteString(out, reports.Table(rows))
+	return err
 }

@@ -62,32 +62,7 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 			if set := plan.Given(); !set[plankey.ExtraClients] {
 				plan.ExtraClients = !set[plankey.Concurrency]
 			}
-			to, err := webhook(cmd)
-			if err != nil {
-				return err
-			}
-			if done, err := inNamespace(cmd, &plan, to, status); done || err != nil {
-				return err
-			}
-			progress := progressTo(cmd, textOutput(cmd))
-			mentionServe(cmd, plan.Runs, plan.TimeLimit)
-			again := newRerun(cmd, plan)
-			judgement, report, err := harness.Run(cmd.Context(), plan, progress, isTerminal(progress))
-			if err != nil {
-				return err
-			}
-			judgement, report, err = again.confirm(judgement, report)
-			if err != nil {
-				return err
-			}
-			*status = judgement.Status
-			notifyResult(cmd, to, report)
-			defer reportToGitHub(cmd, report)
-			if err := show(cmd, judgement, report); err != nil {
-				return err
-			}
-			compareWithRelease(cmd, report)
-			return suggestNext(cmd, judgement, &plan)
+			return runTest(cmd, plan, status, runOnce)
 		},
 	}
 	addJSONFlag(cmd, "print the verdict as JSON")
@@ -95,6 +70,43 @@ Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.`,
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	return cmd
+}
+
+// runTest runs the test of a plan by a function, follows a repetition that passes with variants, and shows the result.
+func runTest(
+	cmd *cobra.Command, plan harness.Plan, status *harness.Status,
+	run func(*cobra.Command, harness.Plan) (*harness.Judgement, *reports.Run, error),
+) error {
+	to, err := webhook(cmd)
+	if err != nil {
+		return err
+	}
+	if done, err := inNamespace(cmd, &plan, to, status); done || err != nil {
+		return err
+	}
+	again := newRerun(cmd, plan)
+	judgement, report, err := run(cmd, plan)
+	if err != nil {
+		return err
+	}
+	judgement, report, err = again.confirm(judgement, report)
+	if err != nil {
+		return err
+	}
+	*status = judgement.Status
+	notifyResult(cmd, to, report)
+	defer reportToGitHub(cmd, report)
+	if err := show(cmd, judgement, report); err != nil {
+		return err
+	}
+	compareWithRelease(cmd, report)
+	return suggestNext(cmd, judgement, &plan)
+}
+
+func runOnce(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
+	mentionServe(cmd, plan.Runs, plan.TimeLimit)
+	progress := progressTo(cmd, textOutput(cmd))
+	return harnessRun(cmd.Context(), plan, progress, isTerminal(progress))
 }
 
 func newCheck(status *harness.Status) *cobra.Command {
@@ -118,12 +130,12 @@ draft, and pass it with --mapping.`,
 			}
 			options.AllowIncomplete = cmd.Flags().Changed(plankey.RequireComplete.Name) && !options.RequireComplete
 			if orders != "" {
-				if err := options.WriteOrders(cmd.Context(), path, orders); err != nil {
+				if err := writeOrders(options, cmd.Context(), path, orders); err != nil {
 					return nil, nil, err
 				}
 			}
 			if info, err := os.Stat(path); err == nil && !info.IsDir() || files.IsStore(path) {
-				return options.Judge(cmd.Context(), path)
+				return judgeFile(options, cmd.Context(), path)
 			}
 			if dir := harness.Directory(path); dir.InProgress() {
 				return nil, nil, harness.InvalidValue("DIR", path, "a completed run; checker serve shows the progress of this one")
@@ -182,7 +194,7 @@ also send the verdict to a chat.`,
 			if err != nil {
 				return nil, nil, err
 			}
-			judgement, run, err := harness.Redraw(harness.Directory(dir))
+			judgement, run, err := harnessRedraw(harness.Directory(dir))
 			if err == nil {
 				notifyResult(cmd, to, run)
 			}

@@ -39,7 +39,7 @@ nights. The pages are read-only.
 				return &harness.UsageError{Reason: err.Error() + " (--runs selects another directory)"}
 			}
 			defer func() { _ = server.Close() }() // only read
-			listener, err := serve.Listen(listen)
+			listener, err := serveListen(listen)
 			if err != nil {
 				return err
 			}

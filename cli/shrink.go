@@ -41,7 +41,7 @@ Exit status: 0 the test fails again, 2 it does not, 3 the harness failed.`,
 				return err
 			}
 			runner := harness.Runner{IsStandalone: true}
-			result, err := shrink.Run(cmd.Context(), runner, dir, options, progressTo(cmd, cmd.ErrOrStderr()))
+			result, err := shrinkRun(cmd.Context(), runner, dir, options, progressTo(cmd, cmd.ErrOrStderr()))
 			if errors.Is(err, shrink.ErrNotAgain) {
 				*status = harness.StatusUnknown
 				return showShrunk(cmd, shrunkTest{Reason: err.Error()}, err.Error()+"\nhelp    "+reports.Troubleshooting+"\n")

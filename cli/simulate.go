@@ -18,7 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/replay"
-	"github.com/capsize-raft/capsize/internal/virtual"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // simulateFlags are the flags of simulate that are no keys of a plan.
@@ -75,25 +75,26 @@ Several seeds are decided like any search, which docs/explore.md describes.`,
 
 // simulate searches a program in virtual time, or repeats a run of it.
 func (f *simulateFlags) simulate(cmd *cobra.Command, status *harness.Status) error {
-	if err := rejectUnused(cmd); err != nil {
-		return err
-	}
-	plan, from, err := configure(cmd)
-	if err != nil {
-		return err
-	}
 	hasFlag := cmd.Flags().Changed
-	searches := slices.ContainsFunc([]string{"seeds", "rule", "variants", "budget", "shard", "workers"}, hasFlag)
-	repeats := namesSavedRun(cmd, &plan, from) && !searches
-	// capsize.yaml may have the cluster of real runs.
-	plan.Cluster = plans.Virtual
-	plan.Hosts = nil
-	plan.BasePort = 0
-	if err := harness.Validate(&plan); err != nil {
-		return from.withOrigin(err)
+	var repeats bool
+	plan, err := resolve(cmd, func(plan *harness.Plan, from *sources) error {
+		searches := slices.ContainsFunc([]string{"seeds", "rule", "variants", "budget", "shard", "workers"}, hasFlag)
+		repeats = namesSavedRun(cmd, plan, from) && !searches
+		// capsize.yaml may have the cluster of real runs.
+		plan.Cluster = plans.Virtual
+		plan.Hosts = nil
+		plan.BasePort = 0
+		return refuse(cmd, "in a simulation", plankey.Cluster.Name)
+	})
+	if err == nil && repeats {
+		err = refuse(cmd, "on the repetition of a run", "shrink", "collect", "base", "after", "new-seeds")
 	}
-	printWarnings(cmd, &plan)
+	if err == nil && f.debug {
+		err = refuse(cmd, "with --debug", "parallel", "notify")
+	}
 	switch {
+	case err != nil:
+		return err
 	case f.debug && !repeats:
 		return &harness.UsageError{Reason: "--debug repeats one run: pass only its plan.yaml with --config"}
 	case f.debug && harness.NeedsSupervisor(&plan):
@@ -103,26 +104,12 @@ func (f *simulateFlags) simulate(cmd *cobra.Command, status *harness.Status) err
 	case f.debug:
 		return debugProgram(cmd, plan, status)
 	case repeats:
-		return repeatProgram(cmd, plan, status)
+		return runTest(cmd, plan, status, repeatProgram)
 	}
 	if err := f.complete(cmd); err != nil {
 		return err
 	}
 	return f.explore(cmd, plan, status)
-}
-
-// rejectUnused returns an error if the user has passed the flag of a key that does not apply to a simulation.
-func rejectUnused(cmd *cobra.Command) error {
-	tolerated := []string{plankey.NodeBinary.Name} // The supervisor runs it.
-	if hasWorkers(cmd) {
-		tolerated = append(tolerated, clusterKeys...)
-	}
-	for _, name := range plankey.Names(plankey.Lacking(plankey.InProgram)...) {
-		if cmd.Flags().Changed(name) && !slices.Contains(tolerated, name) {
-			return &harness.UsageError{Reason: "--" + name + " has no effect in a simulation: omit it"}
-		}
-	}
-	return nil
 }
 
 // namesSavedRun reports whether a plan is that of one run. It warns if the history of that run cannot be repeated.
@@ -143,15 +130,14 @@ func namesSavedRun(cmd *cobra.Command, plan *harness.Plan, from *sources) bool {
 const maxRepetitions = 20
 
 // repeatProgram runs the plan of a run directory until it fails, or until two runs have the same history.
-func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
+func repeatProgram(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
 	progress := progressTo(cmd, cmd.ErrOrStderr())
 	ctx := cmd.Context()
-	again := newRerun(cmd, plan)
 	var before replay.Record
 	for run := 1; ; run++ {
-		judgement, report, err := harness.Run(ctx, plan, progress, false)
+		judgement, report, err := harnessRun(ctx, plan, progress, false)
 		if err != nil {
-			return err
+			return nil, nil, err
 		}
 		if run == 1 {
 			warnOfOtherPrograms(cmd, rundir.Directory(report.Dir))
@@ -166,16 +152,10 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status
 		}
 		failed := judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed
 		if failed || same || run == maxRepetitions || ctx.Err() != nil {
-			judgement, report, err = again.confirm(judgement, report)
-			if err != nil {
-				return err
-			}
-			*status = judgement.Status
-			defer compareWithRelease(cmd, report)
-			return show(cmd, judgement, report)
+			return judgement, report, nil
 		}
 		if err := os.RemoveAll(report.Dir); err != nil {
-			return fmt.Errorf("remove a run that did not fail: %w", err)
+			return nil, nil, fmt.Errorf("remove a run that did not fail: %w", err)
 		}
 		before = record
 	}
@@ -183,10 +163,10 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status
 
 // debugProgram runs the plan of a run directory under Delve.
 func debugProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
-	if err := virtual.UseDelve(); err != nil {
+	if err := useDelve(); err != nil {
 		return err
 	}
-	judgement, report, err := harness.Run(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), false)
+	judgement, report, err := harnessRun(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), false)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (f *simulateFlags) debugSupervised(cmd *cobra.Command, plan harness.Plan, s
 		return harness.InvalidValue("debug-at", f.debugAt, "a time of the history, such as 2.5s")
 	}
 	out := cmd.ErrOrStderr()
-	judgement, report, err := harness.Run(cmd.Context(), plan, progressTo(cmd, out), false)
+	judgement, report, err := harnessRun(cmd.Context(), plan, progressTo(cmd, out), false)
 	if err != nil {
 		return err
 	}
@@ -53,14 +53,14 @@ func (f *simulateFlags) debugSupervised(cmd *cobra.Command, plan harness.Plan, s
 	fmt.Fprintf(out, "repeating the test up to %s, where %s stops for gdb\n", at, node)
 	moment := history.Header.Started.Add(at)
 	if term.IsTerminal(int(os.Stdin.Fd())) && !wantsJSON(cmd) {
-		return harness.Inspect(cmd.Context(), plan, moment, node, []string{gdb, "-quiet", "-p"})
+		return harnessInspect(cmd.Context(), plan, moment, node, []string{gdb, "-quiet", "-p"})
 	}
 	core := filepath.Join(dir.Node(node), "core")
 	stacks := filepath.Join(dir.Node(node), "stacks.txt")
 	// The shell keeps the paths out of gdb's own commands, which have no quoting.
 	const script = `cd "$0" && exec "$1" -batch -ex 'thread apply all bt' -ex 'gcore core' -p "$2" >stacks.txt 2>&1`
 	command := []string{"sh", "-c", script, dir.Node(node), gdb}
-	if err := harness.Inspect(cmd.Context(), plan, moment, node, command); err != nil {
+	if err := harnessInspect(cmd.Context(), plan, moment, node, command); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "stacks  %s\ncore    gdb PROGRAM %s\n", words.Shell(stacks), words.Shell(core))

@@ -35,7 +35,7 @@ func TestMistakesWithTheFlagsOfASearchAreWrongUsage(t *testing.T) {
 		for flags, want := range map[string]string{
 			"--seeds=0":                         "1 or more",
 			"--rule=late-voet":                  "checker rules --list",
-			"--rule=late-append --nemesis=kill": "omit --nemesis",
+			"--rule=late-append --nemesis=kill": "--nemesis has no effect with --rule",
 		} {
 			root := newRoot(new(harness.Status))
 			root.SetArgs(append([]string{command, "--runs", t.TempDir()}, strings.Fields(flags)...))

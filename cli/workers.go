@@ -8,11 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
@@ -20,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
-	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
@@ -42,8 +39,6 @@ type workerOptions struct {
 	dryRun bool
 	cron   string
 	shard  string
-	// cluster has the values of clusterKeys for a command without the flags of a plan.
-	cluster map[string]*string
 
 	pod *jobs.Worker // in which this command runs; nil outside of a Job
 }
@@ -55,13 +50,8 @@ func addWorkerFlags(cmd *cobra.Command, o *workerOptions) {
 	f.Float64Var(&o.cpus, "worker-cpus", 1, "processors that each worker requests, with 1 GiB of memory for each")
 	f.BoolVar(&o.dryRun, "dry-run", false, "print manifests that need no checker outside the cluster")
 	f.StringVar(&o.cron, "cron", "", "with --dry-run: print a CronJob with this schedule, such as @daily")
-	o.cluster = make(map[string]*string)
 	for _, key := range clusterKeys {
-		if ofPlan := f.Lookup(key); ofPlan != nil {
-			ofPlan.Hidden = false
-		} else {
-			o.cluster[key] = f.String(key, "", plankey.Named(key).Help)
-		}
+		f.Lookup(key).Hidden = false
 	}
 	cmd.PreRunE = func(*cobra.Command, []string) error { return o.validate(f.Changed) }
 }
@@ -80,15 +70,6 @@ func (o *workerOptions) validate(isSet func(flag string) bool) error {
 		return &harness.UsageError{Reason: "--shard and --resume do not work with --workers: omit them"}
 	}
 	return nil
-}
-
-// part returns the part that --shard selects. Without the flag that is the only one.
-func (o *workerOptions) part() (nightly.Shard, error) {
-	shard, err := nightly.ParseShard(cmp.Or(o.shard, "1/1"))
-	if err != nil {
-		return shard, harness.InvalidValue("--shard", o.shard, "a part of the tests, such as 3/10 for the third of ten")
-	}
-	return shard, nil
 }
 
 // newWorker returns the command that the pods of a Job run.
@@ -128,7 +109,7 @@ type division struct {
 
 	plans, unused []harness.Plan // unused ones are only validated
 	matrix, bugs  string         // paths of a matrix and of its known bugs
-	nightly       bool           // the command is checker nightly, which has no plan of its own
+	nightly       bool           // the command is checker nightly, whose matrix has the plans
 	arguments     []string       // that follow the flags
 }
 
@@ -147,7 +128,7 @@ func onWorkers[R any](
 		return nil, printManifests(cmd, job, o.cron, d.budget)
 	}
 	var joined *R
-	err = job.Run(cmd.Context(), func(results *jobs.Results) (err error) {
+	err = runJob(job, cmd.Context(), func(results *jobs.Results) (err error) {
 		joined, err = join(results)
 		return err
 	})
@@ -179,10 +160,10 @@ func newJob(cmd *cobra.Command, o *workerOptions, d division) (*jobs.Job, error)
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
 	task := jobs.Task{
-		Args: append([]string{cmd.Name()}, forwardedFlags(cmd.Flags(), o.dryRun, d)...), Env: make(map[string]string),
+		Args: append([]string{cmd.Name()}, forwardedFlags(cmd, o.dryRun, d)...), Env: make(map[string]string),
 		Workers: o.count, Collect: d.collect, Dir: dir, Attached: !o.dryRun,
 	}
-	plan, from, err := configure(o.withPlanFlags(cmd, d))
+	plan, from, err := configure(cmd)
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +188,7 @@ func newJob(cmd *cobra.Command, o *workerOptions, d division) (*jobs.Job, error)
 	if err := job.AddFiles(cmd.Context(), "", d.bugs); err != nil {
 		return nil, err
 	}
-	return job, job.AddPlans(cmd.Context(), d.plans, d.unused)
+	return job, addPlans(job, cmd.Context(), d.plans, d.unused)
 }
 
 // realWorkingDirectory resolves links, so that ".." means the same in the workers.
@@ -217,19 +198,6 @@ func realWorkingDirectory() (string, error) {
 		return "", err
 	}
 	return filepath.EvalSymlinks(dir)
-}
-
-// withPlanFlags returns a command that has the flags of a plan, so that clusterKeys come from the usual places.
-func (o *workerOptions) withPlanFlags(cmd *cobra.Command, d division) *cobra.Command {
-	if !d.nightly {
-		return cmd
-	}
-	configured := new(cobra.Command)
-	addPlanFlags(configured)
-	for _, key := range lists.Filter(clusterKeys, cmd.Flags().Changed) {
-		_ = configured.Flags().Set(key, *o.cluster[key]) // any text is valid
-	}
-	return configured
 }
 
 // forwardConfiguration gives a task the variables and the configuration file of a plan. It returns the path of that
@@ -250,13 +218,10 @@ func forwardConfiguration(task *jobs.Task, from *sources) (config string) {
 }
 
 // forwardedFlags returns the flags for the workers. Those of a CronJob choose other seeds each time.
-func forwardedFlags(f *pflag.FlagSet, dryRun bool, d division) (args []string) {
-	local := append([]string{"runs", "config", "notify", "base"}, workerKeys...)
-	f.Visit(func(flag *pflag.Flag) {
-		if !slices.Contains(local, flag.Name) {
-			args = append(args, "--"+flag.Name+"="+flagText(flag))
-		}
-	})
+func forwardedFlags(cmd *cobra.Command, dryRun bool, d division) (args []string) {
+	for _, flag := range givenFlags(cmd, append([]string{"runs", "config", "notify", "base"}, workerKeys...)...) {
+		args = append(args, "--"+flag.Name+"="+flagText(flag))
+	}
 	if dryRun {
 		return args
 	}
@@ -264,14 +229,6 @@ func forwardedFlags(f *pflag.FlagSet, dryRun bool, d division) (args []string) {
 		args = append(args, "--json")
 	}
 	return append(args, "--quiet", fmt.Sprint("--seed=", d.seed))
-}
-
-// flagText returns the value of a flag as it is written on a command line.
-func flagText(flag *pflag.Flag) string {
-	if _, isList := flag.Value.(pflag.SliceValue); isList {
-		return strings.TrimSuffix(strings.TrimPrefix(flag.Value.String(), "["), "]")
-	}
-	return flag.Value.String()
 }
 
 // checkWorkerClusters refuses a command of which no test can run in a restricted pod, and warns of single tests.

@@ -3,10 +3,8 @@ package reports
 import (
 	"fmt"
 	"html/template"
-	"io"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -60,20 +58,14 @@ func (c comparisonView) text(t *terminal) {
 	t.line("")
 	t.verdict(c.Verdict(), c.Headline())
 	var notes footnotes
-	var aligned strings.Builder
-	table := tabwriter.NewWriter(&aligned, 0, 4, 2, ' ', 0)
+	var rows [][]string
 	for _, section := range c.Sections {
-		// An empty line needs its tabs too, because the columns would otherwise begin anew.
-		fmt.Fprintln(table, strings.Repeat("\t", len(c.Names)))
-		fmt.Fprintf(table, "%s\t%s\n", section[0].Section, lists.Join(c.Names, "\t", oneLine))
+		rows = append(rows, nil, append([]string{section[0].Section}, lists.Map(c.Names, oneLine)...))
 		for _, row := range section {
-			writeRow(row, table, &notes)
+			rows = append(rows, terminalRows(row, &notes)...)
 		}
 	}
-	_ = table.Flush() // It writes to memory.
-	for line := range strings.Lines(aligned.String()) {
-		t.line("%s", verbatim(strings.TrimRight(line, " \n")))
-	}
+	t.WriteString(Table(rows))
 	if len(notes) > 0 {
 		t.line("")
 	}
@@ -85,8 +77,8 @@ func (c comparisonView) text(t *terminal) {
 	}
 }
 
-// writeRow writes a row with tabs between its cells. The ranges of its figures follow on a second line.
-func writeRow(r results.ComparisonRow, table io.Writer, notes *footnotes) {
+// terminalRows returns the cells of a row. The ranges of its figures follow in a second one.
+func terminalRows(r results.ComparisonRow, notes *footnotes) [][]string {
 	var texts, ranges []string
 	for _, cell := range r.Cells {
 		text, reason := oneLine(cell.Text), cell.Reason
@@ -104,10 +96,11 @@ func writeRow(r results.ComparisonRow, table io.Writer, notes *footnotes) {
 		texts = append(texts, text+notes.mark(reason))
 		ranges = append(ranges, strings.Replace(spread, " to ", "–", 1))
 	}
-	fmt.Fprintf(table, "  %s\t%s\n", oneLine(r.Name), strings.Join(texts, "\t"))
+	rows := [][]string{append([]string{"  " + oneLine(r.Name)}, texts...)}
 	if strings.Join(ranges, "") != "" {
-		fmt.Fprintf(table, "    range\t%s\n", strings.Join(ranges, "\t"))
+		rows = append(rows, append([]string{"    range"}, ranges...))
 	}
+	return rows
 }
 
 // summary writes the table, with the reasons as footnotes. Its links work in the directory of the comparison.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -51,9 +50,7 @@ func leadersOfTerms(e *checkers.LeadersEvidence) string {
 
 func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
 	const indent = "    " // The table must fit into 80 columns.
-	var text strings.Builder
-	rows := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(rows, indent+"fault\ttimes\twith last-seen leader\tuntil heal\toperations")
+	rows := [][]string{{indent + "fault", "times", "with last-seen leader", "until heal", "operations"}}
 	total := 0
 	for _, f := range e.Faults {
 		total += f.Landed
@@ -63,15 +60,16 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table stri
 		} else if f.LeaderInMinority > 0 {
 			onLeader += fmt.Sprintf(" (%d in a minority of all nodes)", f.LeaderInMinority)
 		}
-		fmt.Fprintf(rows, "%s%s\t%d\t%s\t%.1f s\t%d\n", indent, printable(oneLine(f.Title())), f.Landed, onLeader,
-			f.InForce.Seconds(), f.During)
+		rows = append(rows, []string{
+			indent + oneLine(f.Title()), fmt.Sprint(f.Landed), onLeader, fmt.Sprintf("%.1f s", f.InForce.Seconds()),
+			fmt.Sprint(f.During),
+		})
 	}
-	_ = rows.Flush() // it writes to memory
 	summary = r.effectiveFaults(total)
 	if e.LeaderUnknown {
 		summary += "; " + (&checkers.FaultsEvidence{LeaderUnknown: true}).OnLeaderText()
 	}
-	return summary, text.String()
+	return summary, Table(rows)
 }
 
 // effectiveFaults says how many faults have taken effect, and why the other planned ones have not.

@@ -23,7 +23,7 @@ func ParseShard(text string) (Shard, error) {
 		s.Of, err = strconv.Atoi(of)
 	}
 	if err != nil || s.Nth < 1 || s.Nth > s.Of {
-		return Shard{}, harness.InvalidValue("--shard", text, "a part of the matrix, such as 3/10 for the third of ten")
+		return Shard{}, harness.InvalidValue("--shard", text, "a part of the tests, such as 3/10 for the third of ten")
 	}
 	return s, nil
 }

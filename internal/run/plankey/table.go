@@ -31,7 +31,7 @@ var (
 
 	Cluster = add("cluster", ClusterGroup, onlyReal,
 		"where the nodes run: local (processes), netns (network namespaces), docker, ssh, kubernetes or virtual (in "+
-			"virtual time; not for conform, nor for the reference node, which has checker simulate)")
+			"virtual time; not for conform)")
 	Nodes = add("nodes", ClusterGroup, InProgram|Searched,
 		"number of nodes; with ssh the number of hosts")
 	BasePort = add("base-port", ClusterGroup, onlyReal,
