@@ -39,10 +39,14 @@ func refuseInVirtualTime(cmd *cobra.Command, plan *harness.Plan) error {
 	if plan.Cluster != plans.Virtual {
 		return nil
 	}
+	// The phases of every run have a preload and probes, although a search in virtual time does not choose them.
+	used := plankey.Names(plankey.Cluster, plankey.Preload, plankey.ProbeEachNode)
+	if hasWorkers(cmd) {
+		used = append(used, clusterKeys...)
+	}
 	isSupervised := harness.NeedsSupervisor(plan)
 	unused := lists.Filter(plankey.Lacking(plankey.InProgram), func(key *plankey.Key) bool {
-		placesWorkers := hasWorkers(cmd) && slices.Contains(clusterKeys, key.Name)
-		return key != plankey.Cluster && !placesWorkers && (key.Group == plankey.ClusterGroup || !isSupervised)
+		return !slices.Contains(used, key.Name) && (key.Group == plankey.ClusterGroup || !isSupervised)
 	})
 	return refuse(cmd, "in virtual time", plankey.Names(unused...)...)
 }

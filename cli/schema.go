@@ -61,7 +61,7 @@ func schemaOf(kind string) []byte {
 		"command.Spec":    refineSystem,
 		"command.Request": withKeep,
 		"command.Release": withEnv,
-		"harness.Plan":    refinePlan,
+		"plans.Plan":      refinePlan,
 		"schedule.Step":   refineStep,
 		"nightly.Matrix":  withPlan,
 		"nightly.entry":   refineEntry,

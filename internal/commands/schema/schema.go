@@ -69,7 +69,7 @@ func Object(properties map[string]*Schema) *Schema {
 	return &Schema{Type: []string{"object", "null"}, Properties: properties, AdditionalProperties: false}
 }
 
-// Refinements add what a Go type does not tell to the schema of a struct, by its name, such as "harness.Plan". A
+// Refinements add what a Go type does not tell to the schema of a struct, by its name, such as "plans.Plan". A
 // function can get the schemas of other types from of.
 type Refinements map[string]func(s *Schema, of func(reflect.Type) *Schema)
 
