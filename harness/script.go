@@ -27,7 +27,7 @@ func (p *resolvedPlan) completeScript(script *schedule.Script) (*schedule.Script
 		allowed := cmp.Or(strings.Join(rule.Options(), ", "), "nothing for this rule")
 		return nil, &schedule.Error{Key: "script.may", Value: strings.Join(script.May, ", "), Allowed: allowed}
 	case !slices.Contains(rule.Sizes(), p.Nodes):
-		return nil, fmt.Errorf("the script %s needs --nodes %s", rule.Name, rule.SizesText())
+		return nil, &UsageError{Reason: fmt.Sprintf("the script %s needs --nodes %s", rule.Name, rule.SizesText())}
 	case written.InRegisters() && p.Workload != register.Usual, !written.CanFind():
 		return nil, &UsageError{Reason: fmt.Sprintf("the script needs a workload that can look up what it has written, "+
 			"such as %s, set or queue, and not %s", register.Usual, p.Workload)}
