@@ -53,12 +53,12 @@ type Description struct {
 	// Sources has the files that the user can edit, if the system is a Go program in virtual time.
 	Sources []statements.Source
 	// Judges reports whether a check whose hook is lost would have looked for violations. It is set with WorkingCopy.
-	Judges func(check string) bool
+	Judges func(check string) bool `json:"-"`
 	// BusyTime returns how long the processors of this machine have worked. Only a search in real time calls it.
-	BusyTime func() (time.Duration, error)
+	BusyTime func() (time.Duration, error) `json:"-"`
 
 	// Space is what a search can vary. If it has an election time, the search does not measure the system.
-	Space explore.System
+	Space explore.System `json:"-"`
 	// Registers names the register workloads, which alone can have deletes and extra clients.
 	Registers []string
 	// Faults has the faults that the plan itself asks for.
