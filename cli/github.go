@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -23,47 +23,32 @@ func outputs() (out, errOut io.Writer) {
 	return os.Stdout, os.Stderr
 }
 
-// reportToGitHub adds annotations and a summary of a result to its job, if the program runs in GitHub
-// Actions.
+// reportToGitHub adds annotations and a summary of a result to its job, if the program runs in GitHub Actions. With
+// JSON on standard output the annotations go to standard error. An error does not change the exit status.
 func reportToGitHub[R reports.Tested](cmd *cobra.Command, r R) {
-	addToJob(wantsJSON(cmd), func(w io.Writer) error {
-		return reports.WriteAnnotations(w, r)
-	}, func(w io.Writer) error { return reports.WriteSummary(w, r) })
-}
-
-// addToJob writes annotations to the log and a summary to the page of the job. With JSON on
-// standard output the annotations go to standard error. Errors are printed; they do not change the
-// exit status.
-func addToJob(asJSON bool, annotations, summary func(io.Writer) error) {
 	if !onGitHub() {
 		return
 	}
 	out := os.Stdout
-	if asJSON {
+	if wantsJSON(cmd) {
 		out = os.Stderr
 	}
-	err := annotations(out)
+	err := reports.WriteAnnotations(out, r)
 	if path := os.Getenv("GITHUB_STEP_SUMMARY"); path != "" && err == nil {
-		err = addSummary(path, summary)
+		err = addSummary(path, r)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "checker: report to GitHub:", err)
 	}
 }
 
-// addSummary appends a summary to the file of the job.
-func addSummary(path string, write func(io.Writer) error) error {
-	var b bytes.Buffer
-	if err := write(&b); err != nil {
-		return err
-	}
+// addSummary appends the summary of a result to the file of the job.
+func addSummary[R reports.Tested](path string, r R) error {
 	file, err := os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = file.Write(append(b.Bytes(), '\n'))
-	if closeErr := file.Close(); err == nil {
-		err = closeErr
-	}
-	return err
+	err = reports.WriteSummary(file, r)
+	_, endErr := file.WriteString("\n")
+	return errors.Join(err, endErr, file.Close())
 }
