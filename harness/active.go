@@ -34,7 +34,7 @@ type run struct {
 	release      func()             // unlocks the directory
 	code         statements.Profile // see [RunResult]
 	limits       trials.Limits      // that were known when the run began
-	failedStart  *failedStart       // nil unless the nodes did not start
+	failedStart  *trials.Failure    // nil unless the nodes did not start
 	inspection   *job.Inspection    // nil unless the run ends in a debugger
 }
 

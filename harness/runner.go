@@ -71,7 +71,7 @@ func (r Runner) options(t trial.Test) RunOptions {
 		Installed: !r.IsStandalone, OmitReports: !r.IsStandalone,
 		OmitFailovers: t.Role == trial.Calibration && !t.HasFailovers,
 	}
-	if t.Faults.HasFaults() {
+	if t.Faults.HasFaults() || t.Faults.Prepared != nil {
 		options.Faults = &t.Faults
 	}
 	return options

@@ -54,6 +54,9 @@ func (p *resolvedPlan) givenFaults(given nemesis.Schedule) (nemesis.Schedule, er
 func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedule, error) {
 	planned.Seed = cmp.Or(planned.Seed, p.Seed)
 	planned.OutageLimit = cmp.Or(planned.OutageLimit, p.OutageLimit)
+	if !isSupervised(&p.Plan) { // other clusters may not support it, and do not need it
+		planned.Prepared = nil
+	}
 	planned.Steps = lists.Map(planned.Steps, p.withPromise)
 	planned, err := p.withUpgrades(planned)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -107,7 +109,9 @@ func (p *resolvedPlan) describeSupervised(ctx context.Context) (described Descri
 	if err != nil {
 		return described, err
 	}
-	key := fmt.Sprintf("%q", []any{j.Files[systemName], p.System, p.SystemVersion, p.NodeBinary, p.Nodes, p.Groups})
+	key := fmt.Sprintf("%q", []any{
+		j.Files[systemName], j.Links, p.System, p.SystemVersion, p.NodeBinary, p.Nodes, p.Groups,
+	})
 	text, isKnown := supervisedDescriptions.Load(key)
 	if !isKnown {
 		result, err := runSupervised(ctx, j)
@@ -148,15 +152,16 @@ func (supervisedTime) execute(ctx context.Context, r *run, planned nemesis.Sched
 	if err != nil {
 		return err
 	}
+	planned.Prepared = r.preparedFor(planned, described.Survey)
 	complete, err := r.makeSchedule(planned, described.Survey)
 	if err != nil {
 		return err
 	}
-	// A script, and a test without faults, demand that the nodes are prompt.
+	// A script demands that the nodes are prompt, and so does any test until its first fault.
 	const delayEvery = 4
 	task := supervisedTask{Failovers: r.failovers()}
-	task.DelaysThreads = complete.Script == nil && len(complete.Steps) > 0 && r.plan.Seed%delayEvery == 0
-	if task.DelaysThreads {
+	task.DelaysThreads = complete.Script == nil && r.plan.Seed%delayEvery == 0
+	if task.DelaysThreads && len(complete.Steps) > 0 {
 		r.Note("the seed lets one thread of a node at a time fall behind the others")
 	}
 	facts.Virtual, err = r.supervise(ctx, task, complete)
@@ -177,6 +182,9 @@ func (r *run) supervise(ctx context.Context, task supervisedTask, complete nemes
 		return 0, err
 	}
 	j.Mounts[runName] = string(r.Dir)
+	if !secrets.InUse() { // only the copy could hide them all, and that moves the lines
+		j.SavedLogs = filepath.Dir(Directory(filepath.Join(job.Root, runName)).Node(r.plan.NodeNames()[0]))
+	}
 	j.Trace = os.Getenv(traceVariable)
 	j.Inspection = r.inspection
 	if err := r.Recorder.Close(); err != nil {
@@ -253,6 +261,8 @@ func runSupervised(ctx context.Context, j job.Job) (job.Result, error) {
 	case errors.Is(err, lockstep.ErrUnavailable):
 		return result, fmt.Errorf("%w. Without it only a Go program with the key package runs in virtual time, so %s",
 			err, useRealProcesses)
+	case result.HungHost != "":
+		return result, &rundir.ProblemError{Kind: rundir.NodeHung, Node: result.HungHost, Err: err}
 	case err != nil:
 		return result, err
 	case result.WasInspected:
@@ -275,8 +285,8 @@ var supervisedDate = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 // supervisedJob returns the job for a task.
 //
 // Whatever the copy reads can change the order of its threads. So the job has nothing that differs between a test of a
-// search and its repetition from a run directory, a saved test or a report: no name or path of the run, and the chosen
-// faults in place of the way in which they were chosen.
+// search and its repetition from a run directory, a saved test or a report: no name or path of the run or of the
+// user's files, and the chosen faults in place of the way in which they were chosen.
 func (p *resolvedPlan) supervisedJob(task supervisedTask, complete nemesis.Schedule, createsData bool) (
 	j job.Job, err error,
 ) {
@@ -287,22 +297,38 @@ func (p *resolvedPlan) supervisedJob(task supervisedTask, complete nemesis.Sched
 	j = job.Job{
 		Argv: []string{filepath.Join(job.Root, checkerName), self.Argument(supervisedProgram)}, Seed: p.Seed,
 		Start: cmp.Or(p.system.file.VirtualStart(), supervisedDate), ServesFUSE: complete.Needs(agent.Disks),
-		Files: make(map[string][]byte), Mounts: map[string]string{checkerName: executable},
+		Files: make(map[string][]byte), Mounts: map[string]string{checkerName: executable}, Links: make(map[string]string),
+		Env: supervisedEnvironment(), Hosts: filepath.Join(job.Root, hostsName),
 	}
-	j.Env = supervisedEnvironment()
 	task.SecretFiles = secrets.Files()
-	var errs [4]error
+	known, later := splitFuture(complete)
+	var errs [5]error
 	j.Files[taskName], errs[0] = json.Marshal(task)
-	j.Files[planName], errs[1] = yaml.Marshal(p.supervisedPlan())
-	j.Files[scheduleName], errs[2] = complete.Marshal()
+	j.Files[planName], errs[1] = yaml.Marshal(p.supervisedPlan(j.Links))
+	j.Files[scheduleName], errs[2] = known.Marshal()
+	j.Files[futureName], errs[3] = marshalFuture(p.TimeLimit, later)
 	if p.HasSystemFile() {
-		j.Files[systemName], errs[3] = p.supervisedSystemFile(createsData)
+		j.Files[systemName], errs[4] = p.supervisedSystemFile(createsData, j.Links)
 	}
 	return j, errors.Join(errs[:]...)
 }
 
+// linkTo returns a path of a directory that is the same wherever the user keeps it, and adds the link for that to
+// links. Paths that begin there may lead up by the given number of levels.
+func linkTo(dir string, levels int, name string, links map[string]string) string {
+	top := dir
+	for range levels {
+		top = filepath.Dir(top)
+	}
+	links[name] = top
+	return filepath.Join(job.LinkRoot, name, strings.TrimPrefix(dir, top))
+}
+
+// upwards matches the part of a relative path that leads up.
+var upwards = lazy.Compile(`(\.\./)*\.\.`)
+
 // supervisedSystemFile returns the text of the system file, without comments and without its origin.
-func (p *resolvedPlan) supervisedSystemFile(createsData bool) ([]byte, error) {
+func (p *resolvedPlan) supervisedSystemFile(createsData bool, links map[string]string) ([]byte, error) {
 	spec := *p.system.file
 	spec.CopyOf = new(command.Origin)
 	if createsData {
@@ -314,19 +340,32 @@ func (p *resolvedPlan) supervisedSystemFile(createsData bool) ([]byte, error) {
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // what remains only takes space
 	path := filepath.Join(dir, systemName)
-	if err := spec.Save(path); err != nil {
-		return nil, err
+	marshal := func() ([]byte, error) {
+		if err := spec.Save(path); err != nil {
+			return nil, err
+		}
+		return os.ReadFile(path)
 	}
-	return os.ReadFile(path)
+	text, err := marshal()
+	if err != nil || len(secrets.Files()) > 0 { // these are known by their real paths
+		return text, err
+	}
+	levels := 0
+	for _, up := range upwards.FindAllString(string(text), -1) {
+		levels = max(levels, strings.Count(up, ".."))
+	}
+	spec.Directory = linkTo(spec.Directory, levels, "system", links)
+	return marshal()
 }
 
-// supervisedPlan returns the plan of the copy.
-func (p *resolvedPlan) supervisedPlan() Plan {
+// supervisedPlan returns the plan of the copy, and adds the links that it needs.
+func (p *resolvedPlan) supervisedPlan(links map[string]string) Plan {
 	usual := DefaultPlan()
 	plan := withRelease(p.Plan)
 	plan.Name = "supervised"
 	plan.Runs = job.Root
 	plan.Cluster = "local"
+	plan.TimeLimit = usual.TimeLimit // the true one is a part of the future
 	plan.BasePort = 0
 	plan.KeepData = false
 	plan.Hold = 0
@@ -343,7 +382,8 @@ func (p *resolvedPlan) supervisedPlan() Plan {
 		plan.SystemFile = filepath.Join(job.Root, systemName)
 	}
 	if plan.NodeBinary != "" && files.Exists(plan.NodeBinary) {
-		plan.NodeBinary, _ = filepath.Abs(plan.NodeBinary) // it exists, so there is a working directory
+		program, _ := filepath.Abs(plan.NodeBinary) // it exists, so there is a working directory
+		plan.NodeBinary = filepath.Join(linkTo(filepath.Dir(program), 0, "program", links), filepath.Base(program))
 	}
 	return plan
 }
@@ -372,10 +412,27 @@ func supervisedEnvironment() (environment []string) {
 			variables["_UNSET_"+name] = ""
 		}
 	}
+	variables["PATH"] = supervisedPath(variables["PATH"])
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		environment = append(environment, name+"="+variables[name])
 	}
 	return environment
+}
+
+// supervisedPath returns a PATH that finds the same programs as the given one. It always has the same length, unless it
+// is very long, because that length moves the stack and the heap of every process.
+func supervisedPath(given string) string {
+	const length, filler = 2048, "/nonexistent"
+	var dirs []string
+	for _, dir := range filepath.SplitList(given) {
+		entries, err := os.ReadDir(dir)
+		isUseless := filepath.IsAbs(dir) && (errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0)
+		if !isUseless && !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+		}
+	}
+	path := strings.Join(append(dirs, filler), string(filepath.ListSeparator))
+	return path + strings.Repeat("/", length-len(path)%length)
 }
 
 // checksumsOf returns the checksums of the files that each node gets, and of the interpreter that a file starts.

@@ -38,6 +38,7 @@ const (
 	taskName     = "task.json"
 	planName     = "plan.yaml"
 	scheduleName = "schedule.yaml"
+	futureName   = "future"
 	systemName   = "system.yaml"
 	runName      = "run"     // the real run directory
 	hostsName    = "cluster" // the directories of the nodes, which are in memory
@@ -86,6 +87,11 @@ func performSupervisedTask() error {
 	if err != nil {
 		return err
 	}
+	later, err := openFuture(filepath.Join(job.Root, futureName))
+	if err != nil {
+		return err
+	}
+	given.TimeLimit = later.timeLimit
 	plan, err := resolve(given)
 	if err != nil {
 		return err
@@ -95,7 +101,7 @@ func performSupervisedTask() error {
 	}
 	options := RunOptions{Installed: true, OmitReports: true}
 	if !task.Describes {
-		return options.runAsCopy(ctx, plan, task)
+		return options.runAsCopy(ctx, plan, task, later)
 	}
 	described, err := realTime{}.describe(ctx, plan, options)
 	if err != nil {
@@ -117,7 +123,7 @@ func removeUnsupervised(survey schedule.Survey) {
 }
 
 // runAsCopy records a run in the directory that the caller has prepared. Its facts have any failure of that run.
-func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supervisedTask) error {
+func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supervisedTask, later *future) error {
 	complete, err := schedule.Load(plan.Schedule)
 	if err != nil {
 		return err
@@ -143,18 +149,22 @@ func (o RunOptions) runAsCopy(ctx context.Context, plan *resolvedPlan, task supe
 		return err
 	}
 	defer r.interruption.Watch(ctx)()
-	err = r.testAsCopy(ctx, complete, task)
+	err = r.testAsCopy(ctx, complete, task, later)
 	r.recordEnd(context.WithoutCancel(ctx), err) // the caller records an interruption
 	return r.close()
 }
 
-func (r *run) testAsCopy(ctx context.Context, complete nemesis.Schedule, task supervisedTask) error {
+func (r *run) testAsCopy(ctx context.Context, complete nemesis.Schedule, task supervisedTask, later *future) error {
 	plan, err := r.deploymentPlan()
 	if err != nil {
 		return err
 	}
 	plan.Failovers = task.Failovers
 	plan.Directory = filepath.Join(job.Root, hostsName)
+	plan.Given.TimeLimit = 0 // the line of progress would format it
+	if complete.Script == nil {
+		plan.Feed = later.feed()
+	}
 	d := deploy.New(plan, r.Active, r.progress, r.interruption)
 	defer func() { r.reportProblem(d.TakeDown(ctx)) }()
 	if _, err := d.Install(ctx, r.needs(complete)); err != nil {
@@ -164,8 +174,8 @@ func (r *run) testAsCopy(ctx context.Context, complete nemesis.Schedule, task su
 		return err
 	}
 	if task.DelaysThreads {
-		if err := guest.DelayThreadsFor(r.plan.TimeLimit); err != nil {
-			return fmt.Errorf("let threads fall behind: %w", err)
+		later.beforeFirst = func(at time.Duration) {
+			_ = guest.DelayThreadsFor(later.timeLimit - at) // a supervisor never refuses it
 		}
 	}
 	return d.Test(ctx)

@@ -70,16 +70,8 @@ func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed
 		r.plan.startRecord().Started(setup)
 	case haveNodesFailed && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
-		r.failedStart = &failedStart{
-			Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil,
-			steps: complete.PossibleSteps(),
-		}
+		r.failedStart = &trials.Failure{Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil}
 	}
-}
-
-type failedStart struct {
-	trials.Failure
-	steps []schedule.Step
 }
 
 // isFailedStart reports whether an error of a start is due to the nodes.
@@ -94,7 +86,7 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 		return nil
 	}
 	record := r.plan.startRecord()
-	record.Explain(r.failedStart.Failure, r.limits, func(setup trials.Setup) (trials.Result, bool) {
+	record.Explain(*r.failedStart, r.limits, func(setup trials.Setup) (trials.Result, bool) {
 		r.progress.Say("the first start has failed; to find the cause, the cluster is started %s", setup)
 		return r.try(ctx, setup)
 	})
@@ -117,9 +109,7 @@ func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result
 	defer trial.release()
 	defer trial.discard()
 	trial.limits.CreatesData = setup.CreatesData
-	prepared := nemesis.Schedule{Steps: lists.Filter(r.failedStart.steps, func(step schedule.Step) bool {
-		return slices.ContainsFunc(setup.Abilities, nemesis.Schedule{Steps: []schedule.Step{step}}.Needs)
-	})}
+	prepared := nemesis.Schedule{Prepared: setup.Abilities}
 	if isSupervised(&plan.Plan) {
 		took, err := trial.startSupervised(ctx, prepared)
 		return trials.Result{Took: took, Err: err}, err == nil || isFailedStart(ctx, err)

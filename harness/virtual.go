@@ -221,6 +221,8 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		return &launch.NodeError{
 			Node: result.Node, Leaderless: result.Leaderless, BriefLeaders: result.BriefLeaders, Err: errors.New(result.Problem),
 		}
+	case result.HasHung:
+		return rundir.WithKind(rundir.NodeHung, errors.New(result.Problem))
 	case result.Problem != "":
 		return errors.New(result.Problem)
 	}

@@ -22,7 +22,7 @@ func (n *Nemesis) healLimit(planned Planned) time.Duration {
 		return limit
 	}
 	restart := commandLimit + n.config.ReadyLimit
-	if n.config.Schedule.Uses(catalog.ReaddressName) { // no request reaches a node while it moves
+	if n.Known().Uses(catalog.ReaddressName) { // no request reaches a node while it moves
 		restart += control.MoveLimit
 	}
 	if planned.Fault == catalog.ReaddressName {
@@ -140,8 +140,8 @@ func healOrder(p Planned) int {
 
 func (n *Nemesis) verifyHealed(ctx context.Context) error {
 	var problems []error
-	shaped := n.config.Schedule.Uses("packet") || n.config.Schedule.Uses(catalog.HoldName)
-	if shaped || n.config.Schedule.Uses("partition") {
+	shaped := n.Known().Uses("packet") || n.Known().Uses(catalog.HoldName)
+	if shaped || n.Known().Uses("partition") {
 		if err := n.injector.network.ProveWhole(ctx, shaped); err != nil {
 			problems = append(problems, fmt.Errorf("the network may not be healed: %w", err))
 		}
@@ -150,7 +150,7 @@ func (n *Nemesis) verifyHealed(ctx context.Context) error {
 		problems = append(problems, fmt.Errorf("not every node may be a voter: %w", err))
 	}
 	problems = append(problems, n.proveRestarted())
-	if n.config.Schedule.Uses("pause") {
+	if n.Known().Uses("pause") {
 		if err := each.Do(n.config.Nodes, func(node string) error {
 			return n.injector.processes.ProveRunning(ctx, node)
 		}); err != nil {

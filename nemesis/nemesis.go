@@ -22,6 +22,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -40,6 +41,8 @@ import (
 type Config struct {
 	Controller *control.Controller
 	Schedule   Schedule
+	// Feed, if not nil, has the steps that follow those of Schedule.
+	Feed *schedule.Feed
 	// Seed is for random targets, if the schedule has no seed.
 	Seed      uint64
 	Nodes     []string
@@ -99,7 +102,7 @@ const (
 type Nemesis struct {
 	config      Config
 	injector    *Injector
-	hasTriggers bool
+	hasTriggers atomic.Bool
 	changed     chan struct{}  // has a value if the scheduler may have something to do
 	running     sync.WaitGroup // the steps, at most as many as the schedule has, and the wait for a recovery
 
@@ -107,6 +110,7 @@ type Nemesis struct {
 	scheduler *scheduler.Scheduler
 	start     time.Time       // of Run; zero before
 	run       context.Context // of Run
+	known     Schedule        // with the steps that the feed has revealed
 	steps     []*liveStep
 	active    map[int]Planned // by step; also those that could not be healed
 	began     map[int]Planned // every step that began, as it was resolved
@@ -139,13 +143,13 @@ func New(config Config) *Nemesis {
 	}
 	n := &Nemesis{
 		config: config, active: make(map[int]Planned), began: make(map[int]Planned), changed: make(chan struct{}, 1),
-		kept: make(chan struct{}),
+		kept: make(chan struct{}), known: config.Schedule,
 	}
 	n.injector = newInjector(config, n.activeSteps)
 	n.scheduler = n.newScheduler()
 	for _, given := range config.Schedule.Steps {
 		n.add(given)
-		n.hasTriggers = n.hasTriggers || given.When != nil || given.End() != nil || given.DuringStart
+		n.noteTriggers(given)
 	}
 	return n
 }

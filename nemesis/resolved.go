@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -14,7 +15,8 @@ import (
 func (n *Nemesis) Resolved() Schedule {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	resolved := n.config.Schedule
+	n.reveal(histories.Forever)
+	resolved := n.known
 	resolved.Steps = slices.Clone(resolved.Steps)
 	for i := range resolved.Steps {
 		if planned, began := n.began[i+1]; began {

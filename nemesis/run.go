@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
@@ -18,7 +19,7 @@ import (
 
 // Run runs the schedule in real time, beginning now. It returns when all steps have ended and are healed. If ctx ends
 // before, active faults are healed at once. The log has the result of each fault, failures included; Run returns an
-// error only if the schedule is not valid. With a script it returns only after ctx has ended.
+// error only if the schedule is not valid. With a script or a feed it returns only after ctx has ended.
 func (n *Nemesis) Run(ctx context.Context) error {
 	if err := n.config.Schedule.Validate(n.config.Nodes, 0); err != nil {
 		return err
@@ -27,20 +28,29 @@ func (n *Nemesis) Run(ctx context.Context) error {
 	n.start = time.Now()
 	n.run = ctx
 	n.mu.Unlock()
-	if n.config.Schedule.WatchesLogs() {
-		watchCtx, cancel := context.WithCancel(ctx)
-		var watching sync.WaitGroup
-		watching.Go(func() { n.watchLogs(watchCtx) })
-		defer watching.Wait()
-		defer cancel()
-	}
-	for ctx.Err() == nil {
-		n.schedule(ctx, n.scheduler.Run)
-		if !n.awaitWork(ctx) {
+	alarm := guest.NewAlarm(func() { wait.Notify(n.changed) })
+	defer alarm.Close()
+	watchCtx, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	for watchesLogs := false; ctx.Err() == nil; {
+		n.schedule(ctx, func(now time.Duration) {
+			n.reveal(now)
+			n.scheduler.Run(now)
+		})
+		if !watchesLogs && n.Known().WatchesLogs() {
+			watchesLogs = true
+			watching.Go(func() { n.watchLogs(watchCtx) })
+		}
+		if !n.awaitWork(ctx, alarm) {
 			break
 		}
 	}
-	n.schedule(ctx, n.scheduler.Stop)
+	n.schedule(ctx, func(now time.Duration) {
+		n.reveal(histories.Forever)
+		n.scheduler.Stop(now)
+	})
 	n.running.Wait()
 	return nil
 }
@@ -104,20 +114,20 @@ func (n *Nemesis) schedule(ctx context.Context, method func(now time.Duration)) 
 }
 
 // awaitWork waits until the scheduler may have something to do, or ctx ends. It reports false if it never will.
-func (n *Nemesis) awaitWork(ctx context.Context) bool {
+func (n *Nemesis) awaitWork(ctx context.Context, alarm *guest.Alarm) bool {
 	n.mu.Lock()
-	at, more := n.scheduler.Next()
+	due := n.nextOfFeed()
+	if at, more := n.scheduler.Next(); more {
+		due = min(due, at)
+	}
 	isOver := n.scheduler.IsOver()
+	now := n.elapsed()
 	n.mu.Unlock()
-	if isOver && n.config.Schedule.Script == nil {
+	if isOver && n.config.Schedule.Script == nil && n.config.Feed == nil {
 		return false
 	}
-	var due <-chan time.Time
-	if more {
-		due = time.After(time.Until(n.start.Add(at)))
-	}
+	alarm.Set(due - now)
 	select {
-	case <-due:
 	case <-n.changed:
 	case <-ctx.Done():
 	}
@@ -142,7 +152,7 @@ func (n *Nemesis) elapsed() time.Duration {
 
 // Observe begins and ends the steps that wait for an event. It can be called concurrently.
 func (n *Nemesis) Observe(e schedule.Event) {
-	if !n.hasTriggers {
+	if !n.hasTriggers.Load() {
 		return
 	}
 	n.mu.Lock()
@@ -158,6 +168,7 @@ func (n *Nemesis) Observe(e schedule.Event) {
 func (n *Nemesis) Perform(step Step, listen func(histories.Event)) (end func()) {
 	var s *liveStep
 	n.update(func(now time.Duration) {
+		n.reveal(histories.Forever) // the steps of the schedule keep their numbers
 		step.At = now
 		s = n.add(step)
 		s.IsUnplanned = true
@@ -184,7 +195,8 @@ const logPoll = 50 * time.Millisecond
 // watchLogs passes the lines that the processes log to Observe, until ctx ends.
 func (n *Nemesis) watchLogs(ctx context.Context) {
 	_ = each.Do(n.config.Nodes, func(node string) error {
-		for next := int64(-1); wait.Sleep(ctx, logPoll); {
+		next := int64(-1)
+		for more := true; more; more = wait.Sleep(ctx, logPoll) {
 			reply, err := control.Call(ctx, n.config.Controller, node, agent.Lines{
 				Process: n.config.Processes[node].Name, From: next,
 			})

@@ -129,7 +129,7 @@ func (o *attempt) run() {
 	}
 	o.Schedule = p.faults()
 	o.Schedule.Seed = cmp.Or(o.Schedule.Seed, o.Seed)
-	c.nemesis.Use(faults.New(o.Schedule, c.forFaults(), c.nemesis.RecordFault), o.Schedule.Steps)
+	c.nemesis.Use(faults.New(o.Schedule, c.forFaults(), c.nemesis.RecordFault))
 	run := phases.New(o.phases(), c.nemesis)
 	c.phases.Store(run)
 	if err := run.Test(context.Background()); err != nil {

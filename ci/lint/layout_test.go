@@ -48,7 +48,7 @@ var mayImport = map[string][]string{
 	"search/sources": {"plans", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "results", "nemesis/schedule", "histories"},
 	"plans":          {"run/load", "run/plankey", "run/rundir", "nemesis/schedule"},
 
-	"deploy":            {"plans", "run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"deploy":            {"lockstep/guest", "plans", "run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"deploy/build":      {"systems", "clusters"},
 	"virtual":           {"plans", "deploy/build", "simulation/faults", "simulation/network", "run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation":        {"plans", "search", "run", "script", "raftnode", "reports", "results", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
@@ -60,16 +60,16 @@ var mayImport = map[string][]string{
 	"reports":         {"results", "run/causes", "run/evidence", "run/follow", "run/rundir", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
 	"results":         {"script/checklist", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "checkers", "histories"},
 	"reports/publish": {"reports", "results", "run/rundir", "nemesis/schedule"},
-	"run":             {"script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"run":             {"lockstep/guest", "script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
 	"run/conform":     {"run", "script", "workloads", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"script":          {"run/clientloop", "run/clock", "run/evidence", "run/follow", "run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
 
-	"systems":   {"raftnode/kv", "clusters", "histories"},
+	"systems":   {"lockstep/guest", "raftnode/kv", "clusters", "histories"},
 	"workloads": {"checkers", "histories"},
 	"checkers":  {"histories"},
 	"histories": {},
 
-	"nemesis":             {"clusters", "histories"},
+	"nemesis":             {"lockstep/guest", "clusters", "histories"},
 	"nemesis/scheduler":   {"nemesis/schedule", "histories"},
 	"nemesis/network":     {"nemesis/control", "nemesis/schedule", "nemesis/agent", "clusters"},
 	"nemesis/membership":  {"nemesis/catalog", "nemesis/schedule", "clusters", "histories"},

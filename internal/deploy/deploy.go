@@ -57,6 +57,8 @@ type Plan struct {
 	Checkers []checkers.Checker
 	// StopQuickly gives the nodes only a moment to stop, unless they must complete a trace.
 	StopQuickly bool
+	// Feed, if not nil, has further steps, which follow those of the schedule and need no other preparation.
+	Feed *schedule.Feed
 	// Limits are what earlier starts have shown that the nodes do not tolerate.
 	Limits trials.Limits
 }

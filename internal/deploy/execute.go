@@ -27,13 +27,24 @@ import (
 func (d *Deployment) Test(ctx context.Context) error {
 	defer d.addSystemNotes()
 	d.record.Update(func(f *rundir.Facts) { f.SharedClock = d.sharesClock() })
-	d.injector = nemesis.New(d.nemesisConfig())
+	config := d.nemesisConfig()
+	config.Feed = d.plan.Feed
+	d.injector = nemesis.New(config)
 	d.knownExits.handOver(d.injector)
 	d.watchers = clock.NewGroup(context.WithoutCancel(ctx), d.interruption.Clock)
 	defer d.stopWatching(ctx)
 	err := d.Phases.Test(ctx)
 	saveErr := d.injector.Resolved().Save(d.record.Dir.Resolved())
+	if d.plan.Feed != nil { // Begin has not seen its steps
+		d.noteUnknownLeader(d.injector.Known())
+	}
 	return errors.Join(err, saveErr)
+}
+
+func (d *Deployment) noteUnknownLeader(faults nemesis.Schedule) {
+	if d.Phases.Env.Observer.IsBlind() && faults.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
+		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
+	}
 }
 
 func (d *Deployment) stopWatching(ctx context.Context) {
@@ -48,9 +59,7 @@ type phasesCluster struct{ *Deployment }
 
 func (d phasesCluster) Begin(ctx context.Context) error {
 	d.watchers.Do(d.followLogs(ctx))
-	if d.Phases.Env.Observer.IsBlind() && d.schedule.NeedingLeader() > 0 && len(d.Cluster.Nodes()) > 1 {
-		d.record.Note("no status, log line or answer has revealed the leader, so faults take each node for it in turn")
-	}
+	d.noteUnknownLeader(d.schedule)
 	if err := d.injector.DelayLinks(ctx, d.plan.Given.LinkDelay); err != nil {
 		return fmt.Errorf("--link-delay: %w", err)
 	}
@@ -78,7 +87,7 @@ func (d phasesCluster) IsLost(node string) bool { return d.isLost(node) }
 // Inject starts the nemesis and the live check. The work of the clients ends at the time limit, at an interruption, if
 // the nemesis fails, or at an alarm of the live check.
 func (d phasesCluster) Inject(ctx context.Context) (working context.Context, stop func() error) {
-	working, cancel := context.WithTimeout(ctx, d.plan.End+d.plan.Extension)
+	working, cancel := clock.WithEnd(ctx, d.plan.End+d.plan.Extension)
 	go func() {
 		select {
 		case <-d.stopped:

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/docker"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh/openssh"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -33,6 +34,9 @@ func Leftovers() []string {
 
 // addLeftovers is called before the run creates its cluster.
 func (d *Deployment) addLeftovers() {
+	if guest.IsSupervised() { // everything ends with the supervisor, and the name of the command would depend on PATH
+		return
+	}
 	leftovers.Lock()
 	defer leftovers.Unlock()
 	leftovers.of[d.record.ID] = d.describeLeftovers()

@@ -63,9 +63,9 @@ const (
 )
 
 // watchCrashes records when the nodes log crashes, until ctx ends. The checker of logs needs these times to tell
-// whether a fault excuses a crash, so nothing is read unless the schedule has such a fault.
+// whether a fault excuses a crash, so nothing is read unless the schedule may have such a fault.
 func (d *Deployment) watchCrashes(ctx context.Context) {
-	if !slices.ContainsFunc(d.schedule.PossibleSteps(), func(step schedule.Step) bool {
+	if d.plan.Feed == nil && !slices.ContainsFunc(d.schedule.PossibleSteps(), func(step schedule.Step) bool {
 		fault, known := schedule.Named(step.Fault)
 		return known && (fault.About().MayEnd != nil || fault.About().Effect.Rejoins && d.Can.JoinErrors != nil)
 	}) {

@@ -31,6 +31,9 @@ const askTimeout = 5 * time.Second
 func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error {
 	d.schedule = complete
 	d.plan.Disturbed = complete.HasFaults()
+	if d.plan.Feed != nil && !d.plan.Disturbed {
+		_, d.plan.Disturbed = d.plan.Feed.Next()
+	}
 	d.plan.Extension = d.plan.RecoveryLimit
 	if err := d.allowMounts(ctx); err != nil {
 		return err

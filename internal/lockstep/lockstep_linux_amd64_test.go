@@ -296,7 +296,6 @@ func TestWhatCannotBeSupportedIsAFailureOfTheSupervisor(t *testing.T) {
 		"uring":     {func(testing.TB) {}, "calls calls io_uring_setup, which the supervisor does not support: configure it"},
 		"aio-fsync": {func(testing.TB) {}, "calls calls io_submit for more than reads and writes"},
 		"fifo":      {func(t testing.TB) { testenv.Nightly(t) }, "waits in the system call openat"},
-		"spin":      {func(t testing.TB) { testenv.Nightly(t) }, "without a system call"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.level(t)

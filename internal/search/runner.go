@@ -100,7 +100,7 @@ func (r *runner) runUnsettled(ctx context.Context, t trial.Test) (o *trial.Outco
 	o.Took = time.Since(began)
 	o.WasOverloaded = r.subject.Timing.WallClock && overloaded()
 	o.Interrupted = ctx.Err() != nil
-	o.Stuck = o.Stuck || errors.Is(context.Cause(ctx), trial.ErrStuck)
+	o.Stuck = o.Stuck || errors.Is(context.Cause(ctx), trial.ErrStuck) || o.HasHung() && t.Role != trial.Calibration
 	if t.Role == trial.StartTest && o.NodeDidNotStart() && !o.Interrupted {
 		o.AccuseOfNoStart()
 	}

@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -130,6 +131,12 @@ func (l *ledger) reportStuck(o *trial.Outcome) {
 		name = "the test of " + rule
 	}
 	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.Took), o.Run.Command)
+	for _, problem := range o.Judgement.Failures {
+		if problem.Kind == rundir.NodeHung {
+			reason, _, _ := strings.Cut(problem.Text, "\n")
+			text = fmt.Sprintf("%s was given up: %s; to repeat it: %s", name, reason, o.Run.Command)
+		}
+	}
 	l.tally.Warn(rundir.Warning{Kind: "stuck", Text: text})
 	l.tally.Obstruct(rundir.StatusUnknown, "A test was still stuck when the search ended it, and may have met a bug")
 	l.tally.Add(tally.Undecided, 1)

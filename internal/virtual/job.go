@@ -48,6 +48,7 @@ type Job struct {
 type Result struct {
 	// Problem is why the run is incomplete. Node is set if that node did not start or serve.
 	Problem, Node string
+	HasHung       bool          // virtual time has stood still
 	Leaderless    bool          // the nodes answered, but elected nobody
 	BriefLeaders  bool          // they elected leaders, but none of these lasted
 	SetupFailed   bool          // every node exited in the same way before the cluster had served

@@ -36,6 +36,9 @@ type Schedule struct {
 	// OutageLimit is how long faults may prevent every majority from working: then the newest of them are healed early.
 	// 0 sets no limit.
 	OutageLimit time.Duration `yaml:"outage-limit,omitempty"`
+	// Prepared names those of [Preparations] that the nodes get under the supervisor even if no step needs them, or is
+	// "none". Such a preparation changes the whole history, so it must stay when the last step that needs it is removed.
+	Prepared []string `yaml:"prepared,omitempty,flow"`
 	// Random are the parts that a run replaces by steps. A saved schedule has none.
 	Random []RandomSteps `yaml:"draw,omitempty"`
 	Steps  []Step        `yaml:"steps"`
@@ -168,7 +171,7 @@ func (s Schedule) Validate(nodes []string, timeLimit time.Duration) error {
 			Key: "outage-limit", Value: s.OutageLimit.String(), Allowed: "0 for no limit, or a duration such as 10s",
 		}
 	}
-	if wrong := s.validateScript(); wrong != nil {
+	if wrong := cmp.Or(s.validateScript(), s.validatePrepared()); wrong != nil {
 		return wrong
 	}
 	for i, random := range s.Random {
@@ -344,8 +347,12 @@ func (s Step) Needs(ability string) bool {
 	return slices.Contains(optional(about.Needs, about.WithDefaults(s.Params)), ability)
 }
 
-// Needs reports whether a step needs an ability, or a fault that the random parts may choose.
+// Needs reports whether a step needs an ability, or a fault that the random parts may choose, or whether the nodes are
+// prepared for it in any case.
 func (s Schedule) Needs(ability string) bool {
+	if slices.Contains(s.Prepared, ability) {
+		return true
+	}
 	for _, step := range s.PossibleSteps() {
 		if fault, known := Named(step.Fault); known && slices.Contains(fault.About().Abilities(), ability) {
 			return true

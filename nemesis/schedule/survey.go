@@ -73,6 +73,16 @@ func (s Survey) Support(about About, params Params) Support {
 	return Support{Works: true, How: strings.Join(how, ", ")}
 }
 
+// Has reports whether all nodes have an ability.
+func (s Survey) Has(ability string) bool {
+	for node := range s {
+		if s.find(node, ability).How == "" {
+			return false
+		}
+	}
+	return true
+}
+
 // abridge returns the reason only once if it is the same on all nodes.
 func abridge(why []string) string {
 	_, first, _ := strings.Cut(why[0], ": ")

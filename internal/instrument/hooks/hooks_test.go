@@ -195,6 +195,35 @@ func TestHookedChainsOfGoroutinesAreDelayedOnlyIfTheyAreLongAndNeverWait(t *test
 	}
 }
 
+// No goroutine here takes enough steps at once to count as a busy loop.
+func TestHookedProcessIsSlowedDownOnlyIfItNeverRests(t *testing.T) {
+	for rest, isSlowed := range map[time.Duration]bool{time.Microsecond: true, 100 * time.Millisecond: false} {
+		hooked(t, func(p, _ *Process) {
+			const goroutines, rounds, locksInRound = 100, 40, 500
+			began := time.Now()
+			var working sync.WaitGroup
+			for range goroutines {
+				working.Add(1)
+				p.Go(func() {
+					defer working.Done()
+					var mu sync.Mutex
+					for range rounds {
+						for range locksInRound {
+							mu.Lock()
+							mu.Unlock() //nolint:staticcheck // it is only a step
+						}
+						time.Sleep(rest)
+					}
+				})
+			}
+			working.Wait()
+			if delay := time.Since(began) - rounds*rest; isSlowed && delay < time.Second || !isSlowed && delay != 0 {
+				t.Errorf("with rests of %s the process was delayed by %s", rest, delay)
+			}
+		})
+	}
+}
+
 // A sync.Once in the standard library runs its function only in the first test of a simulator. If that took virtual
 // time, the first test would differ from its repetitions.
 func TestHookedOnceTakesNoTimeInABusyGoroutine(t *testing.T) {

@@ -20,6 +20,9 @@ const (
 	SetClocks
 	DelayThreads
 	UseNetwork
+	FindProgram
+	AskIfPrivate
+	FollowLogAt
 )
 
 // IsSupervised reports whether this process runs under a supervisor.

@@ -6,10 +6,13 @@ import "time"
 // Root is a directory in memory that only the supervised programs see. The first program starts in it.
 const Root = "/run/capsize"
 
+// LinkRoot is the directory that has the [Job.Links].
+const LinkRoot = "/run/capsize-links"
+
 // Job is a program to run under a supervisor.
 //
 // Every byte that the program can see may change its run. So a caller that wants to repeat a run passes the same
-// arguments and environment, and uses Files and Mounts to hide the paths that differ.
+// arguments and environment, and uses Files, Mounts and Links to hide the paths that differ.
 type Job struct {
 	Argv []string // the first is the path of the program
 	Env  []string
@@ -21,6 +24,13 @@ type Job struct {
 	Files map[string][]byte
 	// Mounts has files and directories of this machine that appear in [Root], by their names there.
 	Mounts map[string]string
+	// Links has the targets of symbolic links in [LinkRoot], by their names there.
+	Links map[string]string
+	// Hosts is the directory that has a directory for each host, with the logs that the programs ask to be followed.
+	Hosts string
+	// SavedLogs, unless it is empty, has a directory for each host too, to which the first program copies these logs. The
+	// supervisor adds the times of their lines, and copies them itself if it gives up.
+	SavedLogs string
 	// ServesFUSE lets the programs serve file systems to each other below [Root], which makes every operation on a file
 	// slower. A server must not allow asynchronous reads.
 	ServesFUSE bool
@@ -59,6 +69,8 @@ type Result struct {
 	WasInspected bool
 	// Failure says why the supervisor has given up, and Unavailable why it could not begin on this machine.
 	Failure, Unavailable string
+	// HungHost names the host on which a thread has hung, if that is the Failure.
+	HungHost string
 	// LacksNamespaces is true if the supervisor is unavailable because it could not set up its namespaces.
 	LacksNamespaces bool
 }

@@ -218,6 +218,8 @@ func (s *supervisor) answerGuest(t *thread) bool {
 		return t.answer(0)
 	case guest.UseNetwork:
 		return s.useNetwork(t, address, number)
+	case guest.FindProgram, guest.AskIfPrivate, guest.FollowLogAt:
+		return s.answerAboutPath(t, kind, number, address)
 	case guest.DelayThreads:
 		s.delays = delays{until: s.now + number}
 		return t.answer(0)

@@ -25,7 +25,7 @@ type delays struct {
 // consider may delay a thread that has just stopped. A busy thread is more likely to be chosen than an idle one.
 func (d *delays) consider(s *supervisor, t *thread) {
 	const chooseEvery = 32
-	if s.now >= d.until || t.process.file == s.root.file {
+	if s.now >= d.until || t.process.file == s.root.file || t.isLookingUp() {
 		return
 	}
 	if s.now >= d.episodeEnd+episodeGap && s.order.IntN(chooseEvery) == 0 {

@@ -42,6 +42,7 @@ func (s *supervisor) inspect(inspection *job.Inspection) {
 		if t.handler != nil { // otherwise the kernel would perform the call, with a real timeout
 			t.fail(unix.EINTR)
 		}
+		t.ClearBreakpoint()
 		_ = unix.Tgkill(chosen.pid, t.ID, unix.SIGSTOP) // the thread is stopped, so it exists
 		t.Resume(unix.PTRACE_DETACH, 0)
 	}

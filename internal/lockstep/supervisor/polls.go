@@ -35,7 +35,6 @@ func (s *supervisor) waitForAny(t *thread, timeout int64) outcome {
 	if timeout > 0 {
 		return s.wait(t, s.after(t, timeout))
 	}
-	const freePolls = 20 // an event loop polls like this between two tasks
 	if t.idleCalls < freePolls {
 		t.idleCalls++
 	} else if !s.backOff(t) {

@@ -3,6 +3,7 @@
 package supervisor
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,15 +11,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// This file gives up on a thread that neither stops nor is blocked.
+// This file watches a thread that neither stops nor is blocked.
 
 // watch has what was observed of a thread since it was resumed.
 type watch struct {
 	lastCheck time.Time
-	// firstUsage is its processor time at the first check, and lastUsage that at the last one.
+	// firstUsage is its processor time when it was first seen to run, and lastUsage that at the last check.
 	firstUsage, lastUsage time.Duration
 	// idleChecks counts the checks in a row between which it has slept.
 	idleChecks int
+	looks      looks
 }
 
 // The limits for a thread that does not stop. Neither depends on the load of the machine.
@@ -31,21 +33,25 @@ const (
 	maxDiskChecks  = 600
 )
 
-// checkProgress ends the run if a thread spins, or sleeps in a call that the supervisor does not know. To interrupt it
-// instead would make the run depend on real time.
+// checkProgress interrupts a thread that may be spinning. It ends the run if the thread computes without end, or sleeps
+// in a call that the supervisor does not know. To preempt such a thread would make the run depend on real time.
 func (s *supervisor) checkProgress(t *thread, w *watch) {
+	if t.running != nil { // it has outlasted the earlier looks
+		w = t.running
+	}
 	now := time.Now()
+	usage := t.process.processorTime()
 	if w.lastCheck.IsZero() {
 		w.lastCheck = now
+		w.firstUsage = usage
+	}
+	if t.running != nil && !t.isInterrupted && w.looks.isDue(usage-w.firstUsage) {
+		t.interrupt()
 	}
 	if now.Sub(w.lastCheck) < checkInterval {
 		return
 	}
 	w.lastCheck = now
-	usage := t.process.processorTime()
-	if w.firstUsage == 0 {
-		w.firstUsage = usage
-	}
 	state := t.File("status").Text("State")
 	w.idleChecks++
 	if usage != w.lastUsage || strings.HasPrefix(state, "R") {
@@ -54,15 +60,27 @@ func (s *supervisor) checkProgress(t *thread, w *watch) {
 	w.lastUsage = usage
 	switch {
 	case usage-w.firstUsage > maxComputation:
-		s.giveUp(fmt.Errorf("a thread of %s has computed for %s without a system call. The supervisor runs one thread at "+
-			"a time, so a loop that waits for another thread never ends: let it call sched_yield or sleep, or test the "+
-			"program with real processes", t.process.name, maxComputation))
+		s.giveUpOn(t, fmt.Sprintf("has computed for %s without a system call. If its loop should end, look for the bug "+
+			"there. If it waits for another thread and counts its rounds, let it call sched_yield, or test the program with "+
+			"real processes", maxComputation))
 	case w.idleChecks > maxDiskChecks || w.idleChecks > maxSleepChecks && strings.HasPrefix(state, "S"):
 		number, _, _ := strings.Cut(string(t.File("syscall")), " ")
-		s.giveUp(fmt.Errorf("a thread of %s waits in the system call %s (in the kernel's function %s), which the "+
-			"supervisor does not support: avoid that call, or test the program with real processes", t.process.name,
-			callName(number), t.File("wchan")))
+		s.giveUpOn(t, fmt.Sprintf("waits in the system call %s (in the kernel's function %s), which the supervisor does "+
+			"not support: avoid that call, or test the program with real processes", callName(number), t.File("wchan")))
 	}
+}
+
+// giveUpOn ends the run because a thread hangs. how continues the sentence that names the thread.
+func (s *supervisor) giveUpOn(t *thread, how string) {
+	if s.hasEnded {
+		return
+	}
+	who := fmt.Sprintf("the thread %d (%s) of %s", t.innerID, t.File("status").Text("Name"), t.process.name)
+	s.result.HungHost = s.hostOf(t.process)
+	if s.result.HungHost != "" {
+		who = "on " + s.result.HungHost + ", " + who
+	}
+	s.giveUp(errors.New(who + " " + how))
 }
 
 // processorTime returns the real processor time of a process. Only one of its threads can add to it at a time.

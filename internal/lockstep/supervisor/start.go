@@ -76,11 +76,7 @@ func (s *supervisor) prepareTracer() error {
 	_ = unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0) // the kernel's work on huge pages makes threads sleep
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	changeSignal(unix.SIGCHLD, func(a *signalAction) { *a = signalAction{} }) // Go's handler would run at every stop
-	period := 200 * time.Millisecond
-	if s.job.ServesFUSE {
-		period = time.Millisecond
-	}
-	return interruptWaitsEvery(period)
+	return interruptWaitsEvery(time.Millisecond)
 }
 
 // signalAction is the kernel's struct sigaction.

@@ -5,7 +5,7 @@
 // A seccomp filter stops a thread at each system call that could wait, or that could reveal the real time or the real
 // machine. The handler of that call then answers it, lets the kernel perform it once it cannot block, or makes the
 // thread wait. Futexes and sleeps never reach the kernel. A seed chooses the next thread, and when none can run, the
-// clock jumps to the earliest deadline. No decision depends on real time, except the one to give up.
+// clock jumps to the earliest deadline. No history depends on real time, except that the supervisor may give up.
 package supervisor
 
 import (
@@ -31,8 +31,8 @@ const (
 	never = math.MaxInt64
 	// bootTime is the time at which a run begins.
 	bootTime = int64(1000 * time.Second)
-	// callCost and readingCost are the time of a stop and of a reading of the clock. Computation takes no time, and
-	// neither does a reading by the first program.
+	// callCost and readingCost are the usual time of a stop and of a reading of the clock. Computation takes no
+	// time, and neither does a reading by the first program.
 	callCost    = int64(time.Microsecond)
 	readingCost = 100
 	// maxReadings is how often a thread can read the clock before it stops.
@@ -54,6 +54,8 @@ type supervisor struct {
 	now int64
 	// skipped is the time for which all threads have waited since the job was last told of progress.
 	skipped int64
+	// backlog counts the stops for which no rest has made up yet.
+	backlog int64
 	// epoch is what the wall clock shows more than the monotonic one.
 	epoch int64
 	// order chooses threads and durations, and entropy the random bytes of the programs.
@@ -64,6 +66,8 @@ type supervisor struct {
 	threads   []*thread  // likewise
 	timers    []*timer
 	delays    delays
+	spins     spins
+	logs      []*hostLog
 	choices   int
 	network   network
 	inodes    map[string]string // see [procfs.Machine]
@@ -86,6 +90,10 @@ func Run(j *job.Job, isInterrupted *atomic.Bool) job.Result {
 		job: j, programs: make(map[fileID]patch.Program), inodes: make(map[string]string),
 		isInterrupted: isInterrupted, now: bootTime, epoch: j.Start.UnixNano() - bootTime,
 		order: rand.New(rand.NewPCG(j.Seed, 1)), entropy: rand.New(rand.NewPCG(j.Seed, 2)),
+		spins: spins{lastLength: make(map[fileID]int), changeNothing: make(map[uint64]bool)},
+	}
+	if err := s.createLinks(); err != nil {
+		return job.Result{Unavailable: err.Error()}
 	}
 	finish, err := s.start()
 	if err != nil {
@@ -98,6 +106,9 @@ func Run(j *job.Job, isInterrupted *atomic.Bool) job.Result {
 		}
 	}
 	s.result.Elapsed = time.Duration(s.now - bootTime)
+	if err := s.saveLogs(); err != nil && s.result.Failure == "" {
+		s.result.Failure = "save the times of the logs: " + err.Error()
+	}
 	finish()
 	return s.result
 }
@@ -121,7 +132,7 @@ func (s *supervisor) next(last *thread) *thread {
 		s.inspect(inspection)
 		return nil
 	}
-	if last != nil && s.wakeTime(last) <= s.now && s.order.IntN(switchEvery) != 0 {
+	if last != nil && s.wakeTime(last) <= s.now && (last.isLookingUp() || s.order.IntN(switchEvery) != 0) {
 		return last
 	}
 	return s.choose()
@@ -150,7 +161,7 @@ func (s *supervisor) choose() *thread {
 			}
 		}
 		switch {
-		case !hasPolled && (len(s.runnable) == 0 || s.choices%pollEvery == 0):
+		case !hasPolled && (len(s.runnable) == 0 || s.choices%pollEvery == 0 || s.isOverworked()):
 			s.settle()
 			s.wakeReady()
 			hasPolled = true
@@ -168,6 +179,7 @@ func (s *supervisor) choose() *thread {
 // skipTo advances the clock while all threads wait.
 func (s *supervisor) skipTo(deadline int64) {
 	const progressInterval = int64(100 * time.Millisecond)
+	s.rest(deadline - s.now)
 	s.skipped += deadline - s.now
 	s.now = deadline
 	if s.skipped >= progressInterval {
@@ -200,22 +212,27 @@ func (s *supervisor) wakeReady() {
 func (s *supervisor) run(t *thread) {
 	t.wakeAt = 0
 	t.updateSignalFiles()
-	if t.handler != nil && !t.handler(s, t) {
+	isInCall := t.handler != nil
+	if isInCall && !t.hasWaited {
+		s.noticeLogWrite(t)
+	}
+	if isInCall && !t.handler(s, t) {
 		return
 	}
 	if t.state != stopped || t.process.isDying || s.hasEnded {
 		return
 	}
 	t.updateSignalFiles() // the call may have sent or taken a signal
+	if isInCall {
+		s.noticeLogRead(t)
+		s.noticePolling(t)
+	}
 	t.endCall()
 	cost := s.fillPage(t.process)
-	if t.usesFUSE { // one answer of a server may wake several threads, which must not continue side by side
-		t.resume(unix.PTRACE_SYSCALL)
-	} else {
-		t.resume(unix.PTRACE_CONT)
-	}
-	status, hasStopped := s.await(t)
-	s.now += (maxReadings - min(max(s.segment.Page.Readings, 0), maxReadings)) * cost
+	readings := readingsOf(t)
+	s.segment.Page.Readings = readings
+	status, hasStopped := s.proceed(t)
+	s.now += (readings - min(max(s.segment.Page.Readings, 0), readings)) * cost
 	s.segment.Page.Readings = 0 // a thread that the kernel wakes must not read the clocks of this process
 	if hasStopped {
 		s.handleStop(t, status)
@@ -244,11 +261,18 @@ func (s *supervisor) finishCall(t *thread) bool {
 func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	t.state = stopped
 	t.usesFUSE = false
-	s.now += callCost
 	event := tracee.Event(status)
-	if event == unix.PTRACE_EVENT_SECCOMP {
+	switch {
+	case event == unix.PTRACE_EVENT_SECCOMP:
 		t.LoadRegs()
+		t.countLookup()
+	case !tracee.AtCallBorder(status):
+		t.lookups = 0
 	}
+	if !t.isLookingUp() {
+		s.chargeCall()
+	}
+	t.preemptions = 0
 	s.record(t, status)
 	switch {
 	case !status.Stopped():
@@ -260,11 +284,14 @@ func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	case event == unix.PTRACE_EVENT_CLONE || event == unix.PTRACE_EVENT_FORK || event == unix.PTRACE_EVENT_VFORK:
 		s.adoptChild(t)
 	case event == unix.PTRACE_EVENT_EXEC:
+		t.spin = nil
 		s.beginProgram(t)
 	case event == unix.PTRACE_EVENT_EXIT:
 		t.state = exiting
 		s.bury(t.process)
 	case tracee.AtCallBorder(status): // the call has used FUSE
+	case t.owesStep && tracee.AfterStep(status), t.spin != nil && t.AtBreakpoint(status): // after it was blocked
+		t.owesStep = false
 	default:
 		s.receiveSignal(t, status.StopSignal())
 	}

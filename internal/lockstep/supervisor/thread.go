@@ -41,6 +41,21 @@ type thread struct {
 	delayedUntil int64
 	// idleCalls counts the calls in a row with which the thread has polled for something, without waiting.
 	idleCalls int
+	// tried has the calls in the present round of a polling loop whose descriptors were not ready.
+	tried []attempt
+	// lookups counts the latest calls in a row that have only looked for a file.
+	lookups int
+
+	// spin is nil unless the thread has a breakpoint in a loop.
+	spin *spin
+	// preemptions counts those since its last other stop.
+	preemptions int
+	// running is nil unless the thread runs its own code, in which it may be interrupted for a look.
+	running *watch
+	// isInterrupted is true while the SIGSTOP for a look is pending.
+	isInterrupted bool
+	// owesStep is true if the thread has blocked during a single step, so that it stops with SIGTRAP when it wakes.
+	owesStep bool
 	call
 }
 
@@ -159,14 +174,4 @@ func (s *supervisor) waitOrAnswer(t *thread, until deadline, afterDeadline int64
 func (s *supervisor) pause(t *thread, span int64) bool {
 	t.mayHaveSignal = false
 	return s.wait(t, deadline{machineClock, s.now + span}) == expired
-}
-
-// backOff is for a call with which a thread may be polling. Each stop costs far more real than virtual time, so the
-// thread pauses, and for longer the longer it has polled. It reports whether the pause is over.
-func (s *supervisor) backOff(t *thread) bool {
-	const firstPause, longestPause = 5 * callCost, 1000 * callCost
-	if !t.hasWaited {
-		t.idleCalls++
-	}
-	return s.pause(t, min(int64(t.idleCalls)*firstPause, longestPause))
 }

@@ -53,8 +53,8 @@ func traps(servesFUSE bool) []trap {
 		on(s.read, unix.SYS_RECVFROM).unless(5, unix.BPF_JEQ, vdso.Unobserved),
 		on(s.write, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_SENDMSG, unix.SYS_SENDMMSG),
 		on(s.write, unix.SYS_SENDTO).unless(5, unix.BPF_JEQ, vdso.Unobserved),
-		on(s.epollWait, unix.SYS_EPOLL_WAIT, unix.SYS_EPOLL_PWAIT).when(3, unix.BPF_JSET, anyBit),
-		on(s.epollWait, unix.SYS_EPOLL_PWAIT2),
+		on(s.epollWait, unix.SYS_EPOLL_PWAIT).when(3, unix.BPF_JSET, anyBit), // Go's scheduler often polls with this call
+		on(s.epollWait, unix.SYS_EPOLL_WAIT, unix.SYS_EPOLL_PWAIT2),
 		on(s.poll, unix.SYS_POLL, unix.SYS_PPOLL),
 		on(s.selectDescriptors, unix.SYS_SELECT, unix.SYS_PSELECT6),
 		on(s.splice, unix.SYS_SPLICE),

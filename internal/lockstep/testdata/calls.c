@@ -304,11 +304,6 @@ static void fifo(void) {
   open("fifo", O_RDONLY);
 }
 
-static void spin(void) {
-  for (volatile int done = 0; !done;) {
-  }
-}
-
 int main(int count, char **arguments) {
   struct {
     const char *name;
@@ -316,7 +311,7 @@ int main(int count, char **arguments) {
   } all[] = {{"threads", threads}, {"randomness", randomness}, {"hour", hour},     {"timeouts", timeouts},
              {"signals", signals}, {"large", large},           {"locks", locks},   {"exec", exec_in_thread},
              {"clocks", clocks},   {"lag", lag},               {"delays", delays}, {"uring", uring},
-             {"fifo", fifo},       {"spin", spin},             {"aio", submit_write}, {"aio-fsync", submit_fsync},
+             {"fifo", fifo},       {"aio", submit_write}, {"aio-fsync", submit_fsync},
              {"listeners", listeners}, {"mapped", mapped}, {"signalfd", signal_file}, {"keepalive", keepalive}};
   setvbuf(stdout, NULL, _IOLBF, 0);
   began = now(CLOCK_MONOTONIC);

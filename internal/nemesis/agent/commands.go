@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
@@ -58,7 +59,7 @@ func runBeside(
 ) (RunReply, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("killed: it still ran after %s", limit))
 	defer cancel()
-	command := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	command := guest.Command(ctx, argv)
 	output := &head{most: commandOutput}
 	command.Dir, command.Env, command.Stdout, command.Stderr = spec.Dir, append(os.Environ(), spec.Env...), output, output
 	if spec.Rotate != "" { // the command must not truncate what the process writes

@@ -25,6 +25,7 @@ func (c *Scheduler) postpone(s *Step) bool {
 		return true
 	}
 	c.postponedAt = c.now
+	c.lag += Poll
 	for _, later := range c.steps {
 		if later.Phase == waiting && !later.postponed && later.Next != never {
 			later.Next += Poll
@@ -70,6 +71,8 @@ func (c *Scheduler) awaitsRecovery(s *Step) bool {
 		return false
 	}
 	delay := c.now + Poll - s.At
+	c.delay += delay
+	c.lag = 0
 	for _, later := range c.steps[s.ID-1:] {
 		if !later.IsUnplanned {
 			later.At += delay

@@ -118,6 +118,7 @@ type Scheduler struct {
 	emergency   *Step         // the latest one that has waited to run alone
 	postponedAt time.Duration // when it has last postponed the other steps
 	recovery    *recovery     // that a step waits for
+	delay, lag  time.Duration // by which recoveries and emergencies have postponed the steps that are not yet due
 	started     []string      // the nodes of the events [schedule.Started]
 }
 
@@ -136,6 +137,29 @@ func (c *Scheduler) Add(s *Step, given schedule.Step) {
 	if !c.schedule.Part.Has(given) {
 		s.Phase = Over
 	}
+}
+
+// AddLate is like Add for a step of the schedule that comes from a [schedule.Feed]. It is postponed as it would have
+// been if it had been known.
+func (c *Scheduler) AddLate(s *Step, given schedule.Step) {
+	c.Add(s, given)
+	s.At += c.delay
+	s.Next = s.At + c.lag
+}
+
+// Delay returns how much later than planned the remaining steps become due.
+func (c *Scheduler) Delay() time.Duration { return c.delay }
+
+// Awaiting returns the steps that an event could begin or end now. A step whose time has not come is not among them.
+func (c *Scheduler) Awaiting() (steps []schedule.Step) {
+	for _, s := range c.steps {
+		mayBegin := s.Phase == waiting && s.Next == never && s.When != nil && c.isTurn(s)
+		mayEnd := (s.Phase == Injecting || s.Phase == Active) && s.End() != nil
+		if mayBegin || mayEnd {
+			steps = append(steps, s.Step)
+		}
+	}
+	return steps
 }
 
 // Event returns the event of the history for a phase of a fault. That of a miss names the faults that may explain it.

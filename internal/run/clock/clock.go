@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
 // Clock is the time of a run, and the concurrency that goes with it.
@@ -35,6 +36,18 @@ func Sleep(ctx context.Context, c Clock, d time.Duration) bool {
 	_, wait := c.NewWaiter()
 	wait(ctx, c.Now()+d)
 	return ctx.Err() == nil
+}
+
+// WithEnd is like [context.WithTimeout] for the end of a test, which must not affect what happens before it. So the
+// context has no deadline, by which the contexts below it would decide whether they need timers.
+func WithEnd(parent context.Context, after time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(parent)
+	alarm := guest.NewAlarm(cancel)
+	alarm.Set(after)
+	return ctx, func() {
+		cancel()
+		alarm.Close()
+	}
 }
 
 // Goroutines is the [Clock] of package time, so it is virtual inside a bubble of testing/synctest.

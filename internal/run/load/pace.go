@@ -33,7 +33,7 @@ func (p Pace) Of(of workloads.Generator) workloads.Generator {
 		return p.regular(of)
 	}
 	return &overtime{
-		Generator: generators.TimeLimit(p.TimeLimit, p.regular(of)), slow: generators.Stagger(overtimeEvery, of),
+		Generator: p.regular(of), slow: generators.Stagger(overtimeEvery, of),
 		from: p.TimeLimit, late: make(map[int]bool),
 	}
 }
@@ -72,7 +72,7 @@ type overtime struct {
 
 func (o *overtime) Next(now workloads.Moment) workloads.Step {
 	if now.Now < o.from {
-		return o.Generator.Next(now)
+		return waitBriefly(o.Generator.Next(now), now)
 	}
 	if o.served {
 		return workloads.End()
@@ -83,6 +83,21 @@ func (o *overtime) Next(now workloads.Moment) workloads.Step {
 	}
 	o.late[now.Process] = true
 	return step
+}
+
+// waitBriefly shortens a long wait, so that its thread notices the time limit. To wait exactly until then would let
+// that limit change a simulation before it has come.
+func waitBriefly(step workloads.Step, now workloads.Moment) workloads.Step {
+	const longestWait = 5 * overtimeEvery
+	until, named := step.Until()
+	_, performs := step.Op()
+	switch {
+	case performs || step.Ends() || named && until <= now.Now+longestWait:
+		return step
+	case step.Waits():
+		return workloads.WaitAtMost(now.Now + longestWait)
+	}
+	return workloads.Sleep(now.Now + longestWait)
 }
 
 func (o *overtime) Completed(op histories.Operation) {

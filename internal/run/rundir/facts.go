@@ -150,6 +150,7 @@ type ProblemKind string
 const (
 	HarnessFailed ProblemKind = "harness" // any failure that has no other kind
 	NodeFailed    ProblemKind = "node"    // a node exited or did not serve requests when the harness needed it
+	NodeHung      ProblemKind = "hung"    // a node has kept virtual time from advancing, so the test was given up
 	NemesisFailed ProblemKind = "nemesis" // a fault could not be injected or healed
 	PreloadFailed ProblemKind = "preload" // the system did not accept the state with which the test was to begin
 	HostLost      ProblemKind = "lost"    // the harness lost a host, its agent or a helper of the agent

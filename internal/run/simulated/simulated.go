@@ -4,7 +4,6 @@ package simulated
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -26,6 +26,8 @@ type Faults interface {
 	Run(now time.Duration)
 	Observe(now time.Duration, e schedule.Event)
 	HealAll(now time.Duration)
+	// Awaiting returns the steps that an event could begin or end now.
+	Awaiting() []schedule.Step
 	// Script returns the script of the schedule, or nil, and Perform adds a step of it.
 	Script() *schedule.Script
 	Perform(now time.Duration, step schedule.Step, listen func(histories.Event)) (end func(now time.Duration))
@@ -38,8 +40,6 @@ type Cluster struct {
 	controls Controls
 	faults   Faults
 	script   *schedule.Script
-	// steps holds one step of the schedule for each combination of triggers.
-	steps []schedule.Step
 	// arrived has a value whenever the queue may have grown.
 	arrived chan struct{}
 	// healed is closed when the nemesis has ended.
@@ -47,6 +47,9 @@ type Cluster struct {
 
 	mu        hooks.Mutex
 	injecting bool
+	// awaiting has the latest result of [Faults.Awaiting]. Only these steps hold up a node, so that a later one does not
+	// change the order of the goroutines before its time.
+	awaiting []schedule.Step
 	// queue holds the calls that the goroutine of the nemesis has yet to make.
 	queue []func(now time.Duration)
 }
@@ -63,19 +66,10 @@ func NewCluster(history *History, controls Controls) *Cluster {
 	return &Cluster{history: history, controls: controls, arrived: make(chan struct{}, 1), healed: make(chan struct{})}
 }
 
-// Use sets the nemesis and the steps of its schedule. It must be called before the test begins.
-func (s *Cluster) Use(faults Faults, steps []schedule.Step) {
+// Use sets the nemesis. It must be called before the test begins.
+func (s *Cluster) Use(faults Faults) {
 	s.faults = faults
 	s.script = faults.Script()
-	// A lane repeats its triggers in many steps, and each line of a log is compared with them.
-	seen := make(map[string]bool)
-	for _, step := range steps {
-		key := fmt.Sprint(step.When, step.End(), step.Group)
-		if !seen[key] {
-			seen[key] = true
-			s.steps = append(s.steps, step)
-		}
-	}
 }
 
 // RecordFault records an event of the nemesis. A simulated fault cannot fail, so it needs no other proof.
@@ -129,6 +123,7 @@ func (s *Cluster) inject(ctx context.Context) {
 		if at, more := s.faults.Next(); more && at <= s.history.Elapsed() {
 			s.faults.Run(s.history.Elapsed())
 		}
+		s.noteAwaiting()
 	}
 	s.setInjecting(false)
 	s.faults.HealAll(s.history.Elapsed())
@@ -138,16 +133,22 @@ func (s *Cluster) inject(ctx context.Context) {
 	}
 }
 
+func (s *Cluster) noteAwaiting() {
+	awaiting := s.faults.Awaiting()
+	defer s.mu.Lock().Unlock()
+	s.awaiting = awaiting
+}
+
 // awaitWork waits until a step is due or an event has arrived. It reports false if ctx ends first.
 func (s *Cluster) awaitWork(ctx context.Context) bool {
-	var due <-chan time.Time
-	if at, more := s.faults.Next(); more {
-		timer := time.NewTimer(at - s.history.Elapsed())
-		defer timer.Stop()
-		due = timer.C
+	at, more := s.faults.Next()
+	if !more { // A timer takes a number from the seed, so there must be one whether or not a step follows.
+		at = clock.Never
 	}
+	due := time.NewTimer(at - s.history.Elapsed())
+	defer due.Stop()
 	select {
-	case <-due:
+	case <-due.C:
 	case <-s.arrived:
 	case <-ctx.Done():
 	}
@@ -174,7 +175,7 @@ func (s *Cluster) Happened(e schedule.Event) {
 func (s *Cluster) enqueue(e schedule.Event) <-chan struct{} {
 	defer s.mu.Lock().Unlock()
 	awaits := func(step schedule.Step) bool { return step.Awaits(step.When, e) || step.Awaits(step.End(), e) }
-	if !s.injecting || !slices.ContainsFunc(s.steps, awaits) {
+	if !s.injecting || !slices.ContainsFunc(s.awaiting, awaits) {
 		return nil
 	}
 	handled := make(chan struct{})

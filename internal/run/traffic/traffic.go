@@ -65,7 +65,7 @@ func (c *Clients) Run(ctx, working context.Context) error {
 		c.Loop.Threads = extra.Threads()
 		c.Loop.Generator = extra.Beside(c.Loop.Generator)
 	}
-	working, cancel := c.Clock.WithTimeout(working, c.End+c.Extension-c.History.Elapsed())
+	working, cancel := clock.WithEnd(working, c.End+c.Extension-c.History.Elapsed())
 	defer cancel()
 	if c.Extension > 0 {
 		ending := clock.Start(working, c.Clock, func(ctx context.Context) error {
@@ -82,7 +82,10 @@ func (c *Clients) Run(ctx, working context.Context) error {
 // On a busy machine each new leader can meet the next fault, and the run would be unknown for that reason alone.
 func (c *Clients) awaitEnd(ctx context.Context) {
 	isOver := func() bool { return c.Observer.LastFault() == histories.Forever || c.hasServed.Load() }
-	if !c.Sleep(ctx, c.End-c.History.Elapsed()) || isOver() {
+	regular, cancel := clock.WithEnd(ctx, c.End-c.History.Elapsed())
+	defer cancel()
+	<-regular.Done()
+	if ctx.Err() != nil || isOver() {
 		return
 	}
 	c.Note("the faults have left no time for an update, so the clients continue for up to %s", c.Extension)

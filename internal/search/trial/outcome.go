@@ -115,6 +115,9 @@ func (o *Outcome) HarnessFailed() bool { return tally.HarnessFailed(o.Judgement)
 // Lost reports whether a host was lost during the test.
 func (o *Outcome) Lost() bool { return o.hasFailure(rundir.HostLost) }
 
+// HasHung reports whether a node has kept virtual time from advancing.
+func (o *Outcome) HasHung() bool { return o.hasFailure(rundir.NodeHung) }
+
 // MayBeAccident reports whether the test has failed for a reason that may be gone when it runs again.
 func (o *Outcome) MayBeAccident() bool {
 	if o.Role == StartTest && o.NodeDidNotStart() {

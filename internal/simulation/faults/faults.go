@@ -162,6 +162,9 @@ func (n *Nemesis) Observe(now time.Duration, e schedule.Event) {
 	}
 }
 
+// Awaiting returns the steps that an event could begin or end now.
+func (n *Nemesis) Awaiting() []schedule.Step { return n.scheduler.Awaiting() }
+
 // HealAll heals every active fault, and begins no other. As long as Next then returns a time, healing continues.
 func (n *Nemesis) HealAll(now time.Duration) {
 	n.now = now

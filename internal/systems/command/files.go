@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
 
@@ -44,7 +44,7 @@ func (f File) find(base string) ([]clusters.File, error) {
 	case err == nil && info.IsDir():
 		return filesBelow(from, to, os.FileMode(f.Mode))
 	case err != nil:
-		program, missing := exec.LookPath(f.From)
+		program, missing := guest.LookPath(f.From)
 		if missing != nil || filepath.Base(f.From) != f.From {
 			return f.findOther(base, to, err)
 		}

@@ -3,12 +3,13 @@
 package helper
 
 import (
+	"context"
 	"io"
-	"os/exec"
 	"syscall"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/platform"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
 // Command describes a helper.
@@ -41,7 +42,7 @@ func Start(cluster any, c Command) (*Process, error) {
 	if starter, runsHelpers := cluster.(Starter); runsHelpers {
 		return starter.StartHelper(c)
 	}
-	command := exec.Command(c.Argv[0], c.Argv[1:]...)
+	command := guest.Command(context.Background(), c.Argv)
 	command.Dir = c.Dir
 	command.Stderr = c.Stderr
 	command.SysProcAttr = platform.OwnGroup() // Ctrl-C must reach only the checker, which stops its clients

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
 // Source is a program whose source Go's module proxy serves, or that is in a working copy.
@@ -47,7 +48,7 @@ func Version(ctx context.Context, program string) (string, error) {
 
 // Installed returns the path of a program that is installed on this machine.
 func Installed(name, advice string) (string, error) {
-	path, err := exec.LookPath(name)
+	path, err := guest.LookPath(name)
 	if err != nil {
 		return "", fmt.Errorf("find %s: %w; %s", name, err, advice)
 	}

@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -55,17 +54,14 @@ func (t *test) procedures() faults.Procedures {
 	maps.Copy(byFault, t.phases.Procedures(noDeposit))
 	maps.Copy(byFault, t.phases.Emergency.Procedures(t.members.Operators(t.stopInOrder)))
 	return faults.Procedures{
-		ByFault: byFault, Go: t.spawner(byFault), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,
+		ByFault: byFault, Go: t.spawner(), Limit: limit, IsDown: t.processes.isHeld, KeepDown: t.processes.keepDown,
 	}
 }
 
-// spawner returns a function that starts goroutines in the process of the caller; nil if no step needs one.
-func (t *test) spawner(procedures map[string]schedule.Procedure) func(func()) {
-	needsOne := func(s schedule.Step) bool { return procedures[s.Fault].Inject != nil || s.AfterRecovery }
-	if !slices.ContainsFunc(t.Schedule.PossibleSteps(), needsOne) && t.system.Can.Stopping == nil {
-		return nil
-	}
-	work := make(chan func(), len(t.Schedule.PossibleSteps())) // a step runs one function at a time
+// spawner returns a function that starts goroutines in the process of the caller. Every test has one, because its own
+// goroutine changes the order of the others, which must not depend on the later steps.
+func (t *test) spawner() func(func()) {
+	work := make(chan func(), len(t.Schedule.PossibleSteps())+1) // a step runs one function at a time
 	go func() {
 		for {
 			select {

@@ -71,7 +71,7 @@ func Main(variables int, run func()) {
 	if slices.Contains(os.Args[1:], virtual.DebuggedArgument) {
 		p.watchdog.Disable()
 	}
-	stop := p.watch()
+	stop := p.watch(nil)
 	broken := hooks.SelfTest()
 	stop()
 	for {
@@ -100,7 +100,7 @@ func (p *process) perform(t *test) error {
 	allowDelays(t.Schedule.PossibleSteps())
 	var incomplete error
 	hooks.Seed(t.Pace.Seed)
-	stop := p.watch()
+	stop := p.watch(t)
 	hooks.Run(func() {
 		if t.Start.After(time.Now()) {
 			time.Sleep(time.Until(t.Start))
@@ -113,10 +113,17 @@ func (p *process) perform(t *test) error {
 	return errors.Join(incomplete, unsaved)
 }
 
-// watch ends the process if virtual time stands still, until stop is called.
-func (p *process) watch() (stop func()) {
+// watch ends the process if virtual time stands still, until stop is called. It then keeps the logs of the test, which
+// may be nil.
+func (p *process) watch(t *test) (stop func()) {
 	return p.watchdog.Watch(func(explanation string) {
-		p.report(virtual.Result{Problem: strings.ReplaceAll(explanation, rewrite.Prefix, ""), Last: true})
+		if t != nil {
+			for _, n := range t.hosts.nodes {
+				_ = n.buffer.Flush() // The goroutine that hangs may hold the node's lock, but is not writing a line.
+			}
+		}
+		problem := strings.ReplaceAll(explanation, rewrite.Prefix, "")
+		p.report(virtual.Result{Problem: problem, HasHung: t != nil, Last: true})
 	})
 }
 

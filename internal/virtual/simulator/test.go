@@ -258,7 +258,7 @@ func (t *test) drive() error {
 	for _, name := range t.Nodes {
 		outside(t.hosts.nodes[name].host.NoteServing)
 	}
-	t.nemesis.Use(faults.New(t.laterSteps(), t.forFaults(), t.recordFault), t.Schedule.Steps)
+	t.nemesis.Use(faults.New(t.laterSteps(), t.forFaults(), t.recordFault))
 	return t.phases.Test(context.Background())
 }
 

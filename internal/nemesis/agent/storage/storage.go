@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
@@ -92,6 +93,9 @@ func placesOf(root string, spec clusters.Process) []string {
 	}
 	for _, word := range slices.Concat(spec.Argv, spec.Env) {
 		for _, match := range absolutePath.FindAllStringSubmatch(word, -1) {
+			if guest.IsShared(match[1]) {
+				continue
+			}
 			// A directory above the node's may have the files of other nodes.
 			if path := resolve(match[1]); !isBelow(root, path) && !isBelow(path, filepath.Dir(root)) {
 				places = append(places, path)
@@ -196,8 +200,10 @@ func (t *Tracker) search() {
 	}
 }
 
+// ignores reports whether a file is not examined. Under a supervisor that includes the files of the real machine,
+// because to read them would make the history depend on their contents.
 func (t *Tracker) ignores(path string) bool {
-	return isBelow(path, t.data) || isBelow(path, "/proc") || isBelow(path, "/sys") ||
+	return isBelow(path, t.data) || isBelow(path, "/proc") || isBelow(path, "/sys") || guest.IsShared(path) ||
 		slices.ContainsFunc(t.own, func(file string) bool { return strings.HasPrefix(path, file) })
 }
 

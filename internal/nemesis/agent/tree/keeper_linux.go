@@ -22,6 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/userns"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/syncs"
 )
@@ -160,7 +161,8 @@ func startFirst(spec Spec) (first Process, output *os.File, err error) {
 	}
 	defer func() { _ = theirs.Close() }()                          // the program has its own copy
 	_, _ = unix.FcntlInt(theirs.Fd(), unix.F_SETPIPE_SZ, pipeSize) // the default size works too
-	command := exec.Command(spec.Argv[0], spec.Argv[1:]...)
+	guest.FollowLog(output, spec.Log)
+	command := guest.Command(context.Background(), spec.Argv)
 	command.Dir = spec.Dir
 	command.Env = append(os.Environ(), spec.Env...)
 	command.Stdout = theirs

@@ -29,6 +29,7 @@ type capsizeProcess struct {
 	waiting        gQueue // for the end of the pause
 	wall, mono     capsizeClock
 	lastUUID       CapsizeUUIDTime
+	load           capsizeLoad
 }
 
 // CapsizeUUIDTime is the time in the last UUID of version 7, which the next one must exceed.
@@ -228,6 +229,7 @@ func capsizeStep(gp *g) {
 	}
 	capsize.lastStep = gp.bubble.now
 	capsizeCount(gp)
+	p.load.charge(gp)
 	if gp.capsize.origin[0] != 0 {
 		capsizeDelay(gp, p)
 	}

@@ -63,6 +63,42 @@ func capsizeCount(gp *g) {
 	s.steps -= capsizeStepsPerSleep
 }
 
+// capsizeLoad slows down a process that works without end although each of its goroutines often waits, as in a flood of
+// messages that grows. Its steps then take time one after the other, as on a single slow processor.
+type capsizeLoad struct {
+	// backlog counts the steps for which no rest has made up yet.
+	backlog int64
+	// busyUntil is the time of the bubble at which the process has paid for its steps.
+	busyUntil int64
+}
+
+const (
+	// A rest of capsizeRestPerStep nanoseconds makes up for one step, which is less than a real processor needs.
+	capsizeRestPerStep = 250
+	capsizeFreeBacklog = 1e6
+	// Each capsizeBacklogPerCost further steps make a step one nanosecond slower, up to capsizeMaxCost.
+	capsizeBacklogPerCost = 200
+	capsizeMaxCost        = 10e3
+	// A goroutine sleeps only when this many nanoseconds are due, because a sleep is far more work than a step.
+	capsizeShortestCharge = 200e3
+)
+
+func (l *capsizeLoad) charge(gp *g) {
+	now := gp.bubble.now
+	if now > l.busyUntil {
+		l.backlog = max(l.backlog-(now-l.busyUntil)/capsizeRestPerStep, 0)
+		l.busyUntil = now
+	}
+	l.backlog = min(l.backlog+1, capsizeFreeBacklog+capsizeMaxCost*capsizeBacklogPerCost)
+	l.busyUntil += max(l.backlog-capsizeFreeBacklog, 0) / capsizeBacklogPerCost
+	if l.busyUntil-now < capsizeShortestCharge || capsizeHoldsLock(gp) {
+		return
+	}
+	gp.capsize.outside = true
+	timeSleep(l.busyUntil - now)
+	gp.capsize.outside = false
+}
+
 // capsizeInheritSteps detects a loop that starts a new goroutine for each attempt, as Pebble does when a flush fails.
 // None of those goroutines takes enough steps to be put to sleep, so in a long chain each continues its parent's count.
 func capsizeInheritSteps(child, parent *capsizeSpin) {
