@@ -277,10 +277,10 @@ import "embed"
 //go:embed internal/search/contrast/contrast.go internal/search/contrast/tests.go
 //go:embed internal/search/coverage/code.go internal/search/coverage/coverage.go internal/search/coverage/states.go internal/search/coverage/untested.go
 //go:embed internal/search/explore/absences.go internal/search/explore/backlog.go internal/search/explore/delays.go internal/search/explore/dice.go internal/search/explore/emergencies.go internal/search/explore/events.go internal/search/explore/explore.go internal/search/explore/faults.go internal/search/explore/groups.go internal/search/explore/habits.go internal/search/explore/lanes.go internal/search/explore/lifecycle.go internal/search/explore/members.go internal/search/explore/rounds.go internal/search/explore/templates.go internal/search/explore/waiting.go internal/search/explore/weights.go
-//go:embed internal/search/minimize/minimize.go internal/search/minimize/nodes.go internal/search/minimize/passes.go
+//go:embed internal/search/minimize/exact.go internal/search/minimize/minimize.go internal/search/minimize/nodes.go internal/search/minimize/passes.go
 //go:embed internal/search/nearby/nearby.go
 //go:embed internal/search/replay/replay.go
-//go:embed internal/search/shrink/conditions.go internal/search/shrink/repeat.go internal/search/shrink/shrink.go internal/search/shrink/suspects.go
+//go:embed internal/search/shrink/conditions.go internal/search/shrink/exact.go internal/search/shrink/repeat.go internal/search/shrink/shrink.go internal/search/shrink/suspects.go
 //go:embed internal/search/sources/sources.go
 //go:embed internal/search/sources/cells/cells.go internal/search/sources/cells/draw.go internal/search/sources/cells/thresholds.go
 //go:embed internal/search/sources/diskerrors/diskerrors.go

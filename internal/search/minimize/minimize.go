@@ -81,6 +81,18 @@ func WithSuspects(
 	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, withEarlierSteps, withLessTime}, finalPasses))
 }
 
+// Polish is like [Minimize] for a case that has no step to spare, and whose trials are costly. It tries each kind of
+// change only once, and begins with the load, because that makes the later trials faster.
+func Polish(ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error)) (_ Case, err error) {
+	for _, p := range []pass{fewerNodes, lowerRates, fewerClients, fewerKeys} {
+		c, err = applyPass(ctx, c, fails, p)
+		if err != nil {
+			break
+		}
+	}
+	return c, err
+}
+
 // reduce applies the passes in turn, and repeats them until none of them finds a smaller case that fails.
 func reduce(ctx context.Context, c Case, fails func(context.Context, Case) (bool, error), passes []pass) (Case, error) {
 	for {

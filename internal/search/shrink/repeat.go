@@ -26,8 +26,15 @@ import (
 const earlyRepetitions = 8
 
 // repeat returns a case that fails again. If a violation stopped the first run early, it tries that part before the
-// whole test, since most repetitions of a rare failure pass and so take all of their time.
+// whole test, since most repetitions of a rare failure pass and so take all of their time. In virtual time
+// that part is certain to have the violation.
 func (s *search) repeat(ctx context.Context, first minimize.Case) (_ minimize.Case, fails bool, err error) {
+	if s.seeded && s.script == nil {
+		cut, fails, err := s.cutOff(ctx, first)
+		if fails || err != nil {
+			return cut, fails, err
+		}
+	}
 	if limit := (s.stopped*5/4 + time.Second).Round(time.Millisecond); s.stopped > 0 && limit < first.TimeLimit {
 		early := minimize.Until(first, limit)
 		if fails, err = s.failsWithin(ctx, early, earlyRepetitions); fails || err != nil {
@@ -108,6 +115,7 @@ func (s *search) runUntilFailure(
 			case failed == nil && runErr == nil && s.isSame(o.Judgement):
 				// The run counts even if the end of the budget cut it short.
 				failed = o.Run
+				s.noteFailure(o.Run.History, o.Judgement, t.Faults.Steps)
 				failed.Seed = t.Plan.Seed // a run without reports lacks it
 				cancel()
 			case ctx.Err() != nil:
@@ -182,9 +190,11 @@ func (s *search) testOf(c minimize.Case) trial.Test {
 		t.Plan.UpgradeTo = "" // the steps name their releases
 	}
 	t.Plan.Schedule = ""
-	if len(c.Steps) > 0 || s.script != nil {
+	if len(c.Steps) > 0 || s.script != nil || s.prepared != nil {
 		t.Plan.Schedule = s.schedule // it decides how some systems are built, such as etcd with failpoints
-		t.Faults = schedule.Schedule{Seed: s.targets, OutageLimit: s.outageLimit, Steps: c.Steps, Script: s.script}
+		t.Faults = schedule.Schedule{
+			Seed: s.targets, OutageLimit: s.outageLimit, Prepared: s.prepared, Steps: c.Steps, Script: s.script,
+		}
 	}
 	return t
 }

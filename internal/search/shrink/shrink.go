@@ -79,8 +79,12 @@ type search struct {
 
 	script      *schedule.Script  // of the schedule, or nil
 	outageLimit time.Duration     // of the schedule
+	prepared    []string          // of the schedule
 	stopped     time.Duration     // when a violation stopped the real run; 0: none did
 	suspects    [][]schedule.Step // see [suspects]
+
+	isSupervised bool             // the run was under the supervisor
+	failure      minimize.Failure // of the latest run that has failed
 }
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
@@ -152,6 +156,9 @@ func (s *search) linkLatest(original string) {
 
 // minimize returns the smallest case that fails. c may end earlier than the first run.
 func (s *search) minimize(ctx context.Context, c minimize.Case) (minimize.Case, error) {
+	if s.seeded {
+		return s.minimizeExactly(ctx, c)
+	}
 	if len(s.suspects) == 0 {
 		return minimize.Minimize(ctx, c, s.fails)
 	}
@@ -221,6 +228,8 @@ func open(dir rundir.Directory, options Options, progress io.Writer) (*search, m
 	}
 	s.targets, s.outageLimit = cmp.Or(faults.Seed, plan.Seed), faults.OutageLimit
 	s.script = faults.Script
+	s.prepared = faults.Prepared
+	s.isSupervised = facts.Program != nil && facts.Program.IsSupervised
 	restoreRoles(faults.Steps, dir)
 	if !s.seeded && facts.Alarm != nil && s.script == nil {
 		s.stopped = facts.Alarm.At
@@ -236,8 +245,12 @@ func open(dir rundir.Directory, options Options, progress io.Writer) (*search, m
 func (s *search) loadFailure(dir rundir.Directory, judgement *rundir.Judgement, steps []schedule.Step) {
 	s.wanted = recurrence.IdentityOf(kindOf(judgement, s.result.Checker), judgement.Results)
 	s.decides = s.wanted.Kind == judgement.Kind
-	finding, found := firstFinding(judgement.Results, s.result.Checker)
-	if run, err := rundir.Load(dir); found && err == nil { // without the history, shrinking only takes longer
+	run, err := rundir.Load(dir)
+	if err != nil { // without the history, shrinking only takes longer
+		return
+	}
+	s.noteFailure(run.History.Events, judgement, steps)
+	if finding, found := firstFinding(judgement.Results, s.result.Checker); found {
 		s.suspects = suspects(steps, run.History.Events, finding)
 	}
 }
