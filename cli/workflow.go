@@ -37,6 +37,7 @@ type workflow struct {
 	System          string // a built-in one, or a file relative to the root of the user's repository
 	WorkingCopy     string // the source of a built-in system, relative to that root
 	Simulates       bool   // it runs in virtual time
+	IsSupervised    bool   // it needs the supervisor for that, and so privileges that the job may lack
 	Stage           string // on GitLab
 }
 
@@ -115,7 +116,9 @@ func (w workflow) files() (list []projectFile, err error) {
 	if err := w.validate(); err != nil {
 		return nil, err
 	}
-	w.Simulates = w.Simulates || w.WorkingCopy == "" && canSimulate(filepath.Join(root, w.System))
+	if !w.Simulates && w.WorkingCopy == "" {
+		w.Simulates, w.IsSupervised = canSimulate(filepath.Join(root, w.System))
+	}
 	const included = ".gitlab/capsize.yml"
 	switch own := filepath.Join(root, ".gitlab-ci.yml"); {
 	case w.platform == "github":
@@ -138,14 +141,15 @@ func (w workflow) files() (list []projectFile, err error) {
 	return list, err
 }
 
-// canSimulate reports whether a system file describes a Go program that can run in virtual time.
-func canSimulate(path string) bool {
+// canSimulate reports whether a system file describes a program that can run in virtual time, and whether that needs
+// the supervisor.
+func canSimulate(path string) (can, isSupervised bool) {
 	plan := harness.DefaultPlan()
 	plan.System, plan.SystemFile = "command", path
 	plan.Cluster = plans.Virtual
 	harness.KeepSystemFile(&plan)
 	plan.Workload = plan.DefaultWorkload()
-	return !harness.NeedsSupervisor(&plan) && harness.Validate(&plan) == nil
+	return harness.Validate(&plan) == nil, harness.NeedsSupervisor(&plan)
 }
 
 // fillTemplate returns the text of a file that a command creates.

@@ -19,12 +19,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
-func TestOnlyTheJobsOfAGoProgramSearchItsChangesInVirtualTime(t *testing.T) {
+func TestTheJobForPullRequestsSearchesInVirtualTimeUnlessTheSystemCannotRunThere(t *testing.T) {
 	inGo, err := os.ReadFile("../docs/examples/unchanged/store.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	systems := map[string]bool{string(inGo): true, strings.Replace(string(inGo), "package:", "#", 1): false}
+	supervised := strings.Replace(string(inGo), "package:", "#", 1)
+	systems := map[string]bool{
+		string(inGo): true, supervised: runtime.GOOS == "linux" && runtime.GOARCH == "amd64",
+		supervised + "image: store:1\n": false,
+	}
 	for _, c := range []struct{ platform, file, history, rules string }{
 		{"github", "../.github/workflows/capsize.yml", "fetch-depth: 0", "command: rules"},
 		{"gitlab", "../.gitlab-ci.yml", `GIT_DEPTH: "0"`, "checker rules"},
