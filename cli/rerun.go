@@ -9,14 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/internal/run/recurrence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
@@ -28,6 +26,8 @@ type rerun struct {
 	cmd    *cobra.Command
 	plan   harness.Plan
 	failed rundir.Directory // empty if the command does not repeat a failure
+	// saved is nil unless the command repeats a run in virtual time.
+	saved *savedRun
 	// isFromReport is true if failed has only the files that a report offers for another machine.
 	isFromReport bool
 }
@@ -42,6 +42,9 @@ func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
 	r := rerun{cmd: cmd, plan: plan}
 	config, err := filepath.EvalSymlinks(cmd.Flag("config").Value.String())
 	dir := rundir.Directory(filepath.Dir(config))
+	if err == nil && plan.Cluster == plans.Virtual {
+		r.saved = loadSavedRun(config)
+	}
 	if err == nil && rundir.HasFailureMark(config) {
 		r.failed = dir
 		r.isFromReport = true
@@ -80,6 +83,9 @@ func (r rerun) hasScheduleOfReport() bool {
 func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harness.Judgement, *reports.Run, error) {
 	ctx := r.cmd.Context()
 	hasFailed := judgement.Status == harness.StatusInvalid || judgement.Status == harness.StatusFailed
+	if r.saved != nil && judgement.Status != harness.StatusFailed && ctx.Err() == nil && r.changedKey() == "" {
+		fmt.Fprintln(r.cmd.ErrOrStderr(), r.saved.compare(judgement, report.History))
+	}
 	if r.failed == "" || hasFailed || ctx.Err() != nil {
 		return judgement, report, nil
 	}
@@ -89,8 +95,11 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 		return judgement, report, nil
 	}
 	wanted := repeat.VariantsOf(&r.plan, repeat.MaxTime)
-	fmt.Fprintf(r.cmd.ErrOrStderr(), "%s. The bug may still be there, so up to %d variants with other seeds and times "+
-		"follow; --seed %d runs only this test.\n", r.compare(report), wanted.Count, r.plan.Seed)
+	if r.plan.Cluster != plans.Virtual {
+		fmt.Fprintln(r.cmd.ErrOrStderr(), "This run did not fail, but the timing of real processes differs in every run.")
+	}
+	fmt.Fprintf(r.cmd.ErrOrStderr(), "The bug may still be there, so up to %d variants with other seeds and times "+
+		"follow; --seed %d runs only this test.\n", wanted.Count, r.plan.Seed)
 	options := search.Options{
 		Plan: r.plan.WithGiven(plankey.Set{}.With(plankey.All...)), Near: true, Tests: wanted.Count, Budget: wanted.Budget,
 	}
@@ -118,24 +127,6 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 		overrule(judgement, report, verdict)
 	}
 	return judgement, report, nil
-}
-
-// compare says how the history of a repetition relates to that of the failure.
-func (r rerun) compare(report *reports.Run) string {
-	if r.plan.Cluster != plans.Virtual {
-		return "This run did not fail, but the timing of real processes differs in every run"
-	}
-	if r.isFromReport {
-		return "This run did not fail, although the run in the report did"
-	}
-	failure, err := histories.ReadFile(r.failed.History())
-	switch {
-	case err != nil:
-		return "This run did not fail, and the history of the failed run cannot be read for a comparison"
-	case slices.Equal(replay.RecordOf(failure.Events), replay.RecordOf(report.History)):
-		return "This run did not fail, although its clients got the same answers as in the failed run"
-	}
-	return "This run did not fail, but its history differs from that of the failed run"
 }
 
 // overrule makes the verdict of the variants the one that is shown. The run directory keeps its own.

@@ -24,7 +24,7 @@ const maxInput = 256 << 10
 
 // addInputs adds to a report what repeats the run on another machine: its files without the paths of this machine,
 // the command, and what the files do not contain.
-func (r *recorded) addInputs(report *reports.Run) {
+func (r *recorded) addInputs(report *reports.Run, judgement *Judgement) {
 	if r.Facts.Command != "" { // no plan repeats the run
 		return
 	}
@@ -46,6 +46,9 @@ func (r *recorded) addInputs(report *reports.Run) {
 		}
 		if path == r.Dir.Plan() && report.Verdict == StatusInvalid.String() {
 			text = append([]byte(rundir.FailureMark+"\n"), text...)
+		}
+		if path == r.Dir.Plan() && r.Facts.InVirtualTime() {
+			text = append(text, rundir.OutcomeOf(r.History.Events, judgement).Comment()...)
 		}
 		if name := filepath.Base(path); len(text) > maxInput {
 			report.Needs = append(report.Needs, name+" from the run directory: the file is too large for this page")

@@ -18,7 +18,7 @@ func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	var report reports.Run
-	r.addInputs(&report)
+	r.addInputs(&report, new(Judgement))
 	if len(report.Inputs) != 2 || len(report.Needs) != 2 || strings.Contains(report.Elsewhere, "schedule") {
 		t.Fatalf("%+v", report)
 	}
@@ -33,7 +33,7 @@ func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 	if plan, err := plans.Load(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
 		t.Errorf("%+v: %v", plan, err)
 	}
-	if r.addInputs(&report); !strings.HasSuffix(report.Elsewhere, " --schedule schedule.yaml") {
+	if r.addInputs(&report, new(Judgement)); !strings.HasSuffix(report.Elsewhere, " --schedule schedule.yaml") {
 		t.Errorf("with a schedule: %s", report.Elsewhere)
 	}
 }
@@ -57,7 +57,7 @@ func TestOnlyThePlanInTheReportOfAFailureSaysThatItHasFailed(t *testing.T) {
 	}
 	for status, want := range map[Status]bool{StatusInvalid: true, StatusValid: false} {
 		report := reports.Run{Verdict: status.String()}
-		r.addInputs(&report)
+		r.addInputs(&report, new(Judgement))
 		if got := strings.Contains(report.Inputs[0].Value, rundir.FailureMark); got != want {
 			t.Errorf("the plan of a run that is %s has the mark: %t, want %t", status, got, want)
 		}

@@ -37,7 +37,7 @@ type Comparison struct {
 // Compare compares first, the record of a failed run, with again, that of its repetition in a new process. failedAgain
 // says whether the repetition has failed too.
 func Compare(first, again Record, failedAgain bool) Comparison {
-	at := firstDifference(first, again)
+	at := FirstDifference(first, again)
 	switch {
 	case len(first) == 0 && failedAgain:
 		return Comparison{Exact: true, Text: "a new process crashed too, so there are no histories to compare"}
@@ -57,8 +57,8 @@ func Compare(first, again Record, failedAgain bool) Comparison {
 		"tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, firstLine, againLine)}
 }
 
-// firstDifference returns the index of the first event in which two records differ, or -1 if they are equal.
-func firstDifference(a, b Record) int {
+// FirstDifference returns the index of the first event in which two records differ, or -1 if they are equal.
+func FirstDifference(a, b Record) int {
 	for i := range max(len(a), len(b)) {
 		if a.line(i) != b.line(i) {
 			return i

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/search/replay"
+)
+
+// savedRun is a run in virtual time with which its repetition is compared.
+type savedRun struct {
+	rundir.Outcome
+	// judgement and record are nil if only the plan from a report is at hand.
+	judgement *harness.Judgement
+	record    replay.Record
+}
+
+// loadSavedRun returns the run to which a plan belongs, or nil if nothing is known about that run.
+func loadSavedRun(plan string) *savedRun {
+	if outcome, found := rundir.OutcomeInPlan(plan); found {
+		return &savedRun{Outcome: outcome}
+	}
+	dir := rundir.Directory(filepath.Dir(plan))
+	judgement, judgementErr := rundir.LoadJudgement(dir)
+	run, runErr := rundir.Load(dir)
+	if plan != dir.Plan() || judgementErr != nil || runErr != nil || !run.Facts.InVirtualTime() {
+		return nil
+	}
+	events := run.History.Events
+	return &savedRun{Outcome: rundir.OutcomeOf(events, judgement), judgement: judgement, record: replay.RecordOf(events)}
+}
+
+// compare returns a sentence that says whether a repetition has the same history, and whether it fails in the same way.
+func (s *savedRun) compare(judgement *harness.Judgement, events []histories.Event) string {
+	again := rundir.OutcomeOf(events, judgement)
+	which := "saved"
+	if s.Kind != "" {
+		which = "failed"
+	}
+	history := "its history is the same as that of the " + which + " run"
+	if again.History != s.History {
+		history = "its history differs from that of the " + which + " run"
+		if at := replay.FirstDifference(s.record, replay.RecordOf(events)); s.record != nil && at >= 0 {
+			history += fmt.Sprintf(" from event %d on", at)
+		}
+	}
+	switch {
+	case again.Kind == "":
+		return "This run did not fail, and " + history + "."
+	case s.Kind == "":
+		return "This run failed although the saved one did not, and " + history + "."
+	case s.hasFailedLike(judgement):
+		return "This run failed in the same way, and " + history + "."
+	}
+	before := s.Kind
+	if s.judgement != nil {
+		before = s.judgement.Title
+	}
+	return fmt.Sprintf("This run has a different failure, and %s. The failure was: %s", history, mask.Lines(before))
+}
+
+func (s *savedRun) hasFailedLike(again *harness.Judgement) bool {
+	if s.judgement == nil {
+		return again.Kind == s.Kind
+	}
+	return recurrence.IdentityOf(again.Kind, again.Results).Matches(recurrence.IdentityOf(s.Kind, s.judgement.Results))
+}
