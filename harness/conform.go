@@ -93,7 +93,7 @@ func (p *resolvedPlan) conformInRuns(ctx context.Context, earlier []conform.Find
 	plan := p.Plan
 	plan.Runs = dir.Path
 	err = conform.Play(ctx, earlier, func(script string) (conform.Played, error) {
-		return playScript(ctx, plan, script, p.Runs)
+		return playForConform(ctx, plan, script, p.Runs)
 	}, add)
 	if err != nil || len(p.system.file.Checks) == 0 {
 		return err
@@ -101,8 +101,8 @@ func (p *resolvedPlan) conformInRuns(ctx context.Context, earlier []conform.Find
 	return conformChecks(ctx, plan, add)
 }
 
-// playScript runs a script on the system of a plan, whatever else that plan has for other commands.
-func playScript(ctx context.Context, plan Plan, script, usersRuns string) (conform.Played, error) {
+// playForConform runs a script on the system of a plan, whatever else that plan has for other commands.
+func playForConform(ctx context.Context, plan Plan, script, usersRuns string) (conform.Played, error) {
 	plan.Name = "conform-" + script
 	if plan.Workload != plan.DefaultWorkload() {
 		plan.Workload = plan.DefaultWorkload()
