@@ -195,6 +195,9 @@ func (r *run) supervise(ctx context.Context, task supervisedTask, complete nemes
 		return 0, err
 	}
 	result, err := runSupervised(ctx, j)
+	if result.Refused != "" {
+		r.Note("these calls have failed under the supervisor, as on a kernel that lacks them: %s", result.Refused)
+	}
 	if info, statErr := os.Stat(r.Dir.History()); statErr != nil || info.Size() == 0 { // it has ended before the clients
 		err = errors.Join(err, files.WriteFile(r.Dir.History(), empty))
 	}

@@ -148,7 +148,10 @@ func TestACallThatTheSupervisorLacksAccusesNoProgram(t *testing.T) {
 	testenv.Long(t)
 	r := newSupervisedRaft(t)
 	const ioURingSetup = "__import__('ctypes').CDLL(None).syscall(425, 1, 0)"
-	r.replace("raft.py", "        self.log.put(self.log.last() + 1, [[self.log.term, command]])\n", "        "+ioURingSetup+"\n")
-	r.want("run --system raft.yaml --cluster virtual --nodes 1 --nemesis none --time-limit 1s", 3, "HARNESS FAILED",
-		"calls io_uring_setup", "real processes")
+	const appends = "        self.log.put(self.log.last() + 1, [[self.log.term, command]])\n"
+	const run = "run --system raft.yaml --cluster virtual --nodes 1 --nemesis none --time-limit 1s"
+	r.replace("raft.py", appends, "        "+ioURingSetup+"\n"+appends)
+	r.want(run, 0, "io_uring_setup of python")
+	r.replace("raft.py", ioURingSetup, ioURingSetup+" < 0 and __import__('os').abort()")
+	r.want(run, 3, "HARNESS FAILED", "its call of io_uring_setup", "real processes")
 }

@@ -190,6 +190,7 @@
     - "harness: real processes cannot repeat this test, because %v"
     - "harness: the cluster starts only if the nodes create"
     - "harness: the seed lets one thread of a node"
+    - "harness: these calls have failed under the supervisor, as"
     - "harness: this is a copy of %s, which is"
     - "harness: this run tests the program in"
     - "jobs: note: the ConfigMap lacks %s, which may have"

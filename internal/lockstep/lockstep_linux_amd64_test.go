@@ -33,7 +33,7 @@ const roleVariable = "LOCKSTEP_TEST_ROLE"
 
 var roles = map[string]func(){
 	"http": raceForServer, "fuse": useSlowFileSystem, "caller": superviseTrue, "sockets": useSockets,
-	"forbidden": superviseWithoutPtrace, "endless": superviseEndlessly,
+	"forbidden": superviseWithoutPtrace, "endless": superviseEndlessly, "refusals": askForRefusals,
 }
 
 // built has the programs that the tests compile.
@@ -155,8 +155,9 @@ func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
 		"locks":     "semaphore 100\nlock 300\n",
 		"exec":      "executed\n",
 		"aio":       "1 3 0\n0 3 2000\n",
+		"aio-fsync": "0 0 2000\n0 0 4000\n",
 		"listeners": "100\nsocket:[10001]\n",
-		"keepalive": "0 1000000\n0 0\n",
+		"keepalive": "0 1\n0 1\n",
 		"clocks":    "child 100 1800086400\nparent 10\n",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -293,9 +294,7 @@ func TestWhatCannotBeSupportedIsAFailureOfTheSupervisor(t *testing.T) {
 		level func(testing.TB)
 		want  string
 	}{
-		"uring":     {func(testing.TB) {}, "calls calls io_uring_setup, which the supervisor does not support: configure it"},
-		"aio-fsync": {func(testing.TB) {}, "calls calls io_submit for more than reads and writes"},
-		"fifo":      {func(t testing.TB) { testenv.Nightly(t) }, "waits in the system call openat"},
+		"fifo": {func(t testing.TB) { testenv.Nightly(t) }, "waits in the system call openat"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.level(t)
@@ -348,11 +347,11 @@ func TestTemporaryFilesStayInTheRun(t *testing.T) {
 }
 
 func superviseTrue() {
-	result, err := Run(context.Background(), jobOf("/bin/sh", "-c", "sleep 60; id -u"))
+	result, err := Run(context.Background(), jobOf("/bin/sh", "-c", "sleep 60; id -u; grep CapEff /proc/self/status"))
 	fmt.Printf("%q %v", result.Output, err)
 }
 
-func TestAUserWithoutRootGetsANamespace(t *testing.T) {
+func TestAUserWithoutRootStaysThatUser(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("the other tests run without root")
 	}
@@ -365,7 +364,7 @@ func TestAUserWithoutRootGetsANamespace(t *testing.T) {
 	if strings.Contains(string(out), ErrUnavailable.Error()) {
 		t.Skipf("%s", out)
 	}
-	if err != nil || string(out) != `"0\n" <nil>` {
+	if err != nil || string(out) != `"65534\nCapEff:\t0000000000000000\n" <nil>` {
 		t.Errorf("got %s, %v", out, err)
 	}
 }

@@ -80,7 +80,7 @@ func Run(ctx context.Context, j job.Job) (job.Result, error) {
 		return result, ctx.Err()
 	case err != nil:
 		return result, fmt.Errorf("the supervisor has ended without a result (%v): %s", exit, &stderr)
-	case result.Unavailable != "" && result.LacksNamespaces: // The supervisor itself is root in its namespace.
+	case result.Unavailable != "" && result.LacksNamespaces:
 		return result, unavailable(withRemedy(result.Unavailable, os.Geteuid()))
 	case result.Unavailable != "":
 		return result, unavailable(result.Unavailable)

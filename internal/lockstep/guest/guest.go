@@ -4,6 +4,7 @@
 package guest
 
 import (
+	"bytes"
 	"math/bits"
 	"sync"
 	"time"
@@ -23,6 +24,7 @@ const (
 	FindProgram
 	AskIfPrivate
 	FollowLogAt
+	GetRefusal
 )
 
 // IsSupervised reports whether this process runs under a supervisor.
@@ -79,3 +81,18 @@ func SetClocksOf(pid int, clocks Clocks) error {
 // DelayThreadsFor lets one thread after the other fall behind, from now on for some time. It spares the processes that
 // run the same program as the first one.
 func DelayThreadsFor(span time.Duration) error { return request(DelayThreads, int64(span), nil) }
+
+// RawRefusal is the answer to GetRefusal. Its call is padded with zeros.
+type RawRefusal struct {
+	Ago  time.Duration
+	Call [64]byte
+}
+
+// RefusalOf returns a system call that may have ended a program, and how long ago it was made. The supervisor has
+// refused it to the process with an ID or to a descendant, and the program has not kept working after it. The call is
+// empty if there is none, and always without a supervisor.
+func RefusalOf(pid int) (call string, ago time.Duration) {
+	var answer RawRefusal
+	_ = request(GetRefusal, int64(pid), unsafe.Pointer(&answer)) // without a supervisor it stays empty
+	return string(bytes.TrimRight(answer.Call[:], "\x00")), answer.Ago
+}

@@ -19,17 +19,24 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
+	"github.com/capsize-raft/capsize/internal/lockstep/procfs"
 )
 
-// Attributes start a process in the namespaces that [Prepare] needs. Any user is root there.
+// capabilities are those that a supervisor needs in a user namespace: to set it up, to trace programs, and to bind the
+// addresses of hosts for them.
+var capabilities = []uintptr{unix.CAP_SYS_ADMIN, unix.CAP_NET_ADMIN, unix.CAP_SYS_PTRACE, unix.CAP_NET_BIND_SERVICE}
+
+// Attributes start a process in the namespaces that [Prepare] needs. It keeps its user, because some servers refuse to
+// run as root.
 func Attributes() *syscall.SysProcAttr {
 	attributes := &syscall.SysProcAttr{
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
 	}
 	if os.Geteuid() != 0 {
 		attributes.Cloneflags |= unix.CLONE_NEWUSER
-		attributes.UidMappings = []syscall.SysProcIDMap{{HostID: os.Geteuid(), Size: 1}}
-		attributes.GidMappings = []syscall.SysProcIDMap{{HostID: os.Getegid(), Size: 1}}
+		attributes.UidMappings = []syscall.SysProcIDMap{{ContainerID: os.Geteuid(), HostID: os.Geteuid(), Size: 1}}
+		attributes.GidMappings = []syscall.SysProcIDMap{{ContainerID: os.Getegid(), HostID: os.Getegid(), Size: 1}}
+		attributes.AmbientCaps = capabilities
 	}
 	return attributes
 }
@@ -79,6 +86,9 @@ func prepareFiles(j *job.Job) error {
 			return err
 		}
 	}
+	if err := showOneProcessor(); err != nil {
+		return err
+	}
 	if err := os.Mkdir(job.Root, 0o755); err != nil {
 		return err
 	}
@@ -96,6 +106,46 @@ func prepareFiles(j *job.Job) error {
 	return privatizeNewEntries("/tmp")
 }
 
+// processorFiles describe a machine with one processor, by their directories in /sys/devices/system. Runtimes size
+// their pools of threads by them.
+var processorFiles = map[string]map[string]string{
+	"cpu": {
+		"online": "0", "possible": "0", "present": "0", "offline": "", "isolated": "", "kernel_max": "0",
+		"cpu0/topology/core_id": "0", "cpu0/topology/physical_package_id": "0",
+		"cpu0/topology/core_cpus": "1", "cpu0/topology/core_cpus_list": "0",
+		"cpu0/topology/core_siblings": "1", "cpu0/topology/core_siblings_list": "0",
+		"cpu0/topology/thread_siblings": "1", "cpu0/topology/thread_siblings_list": "0",
+	},
+	"node": {
+		"online": "0", "possible": "0", "has_cpu": "0", "has_memory": "0",
+		"node0/cpulist": "0", "node0/cpumap": "1", "node0/distance": "10",
+		"node0/meminfo": fmt.Sprintf("Node 0 MemTotal: %d kB\nNode 0 MemFree: %d kB", procfs.Memory>>10, procfs.Memory>>11),
+	},
+}
+
+func showOneProcessor() error {
+	for _, name := range slices.Sorted(maps.Keys(processorFiles)) {
+		dir := filepath.Join("/sys/devices/system", name)
+		err := cover(dir)
+		if os.IsNotExist(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		for _, file := range slices.Sorted(maps.Keys(processorFiles[name])) {
+			path := filepath.Join(dir, file)
+			if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+				return err
+			}
+			if err := os.WriteFile(path, []byte(processorFiles[name][file]+"\n"), 0o444); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // pin returns a path that leads to a file even after a mount has covered it.
 func pin(path string) (string, error) {
 	fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
@@ -105,9 +155,10 @@ func pin(path string) (string, error) {
 	return "/proc/self/fd/" + strconv.Itoa(fd), nil
 }
 
-// cover mounts an empty file system in memory on a directory.
+// cover mounts an empty file system in memory on a directory. By default its size would be that of the real memory.
 func cover(dir string) error {
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "mode=1777"); err != nil {
+	options := fmt.Sprintf("mode=1777,size=%d,nr_inodes=%d", procfs.Memory, procfs.Memory>>12)
+	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, options); err != nil {
 		return &fs.PathError{Op: "mount a tmpfs on", Path: dir, Err: err}
 	}
 	return nil

@@ -65,6 +65,8 @@ type Result struct {
 	Elapsed time.Duration
 	// Calls is the number of times that a thread has stopped, and Digest is a hash of these stops and their times.
 	Calls, Digest uint64
+	// Refused lists the system calls that have failed although Linux has them, each with its program.
+	Refused string
 	// WasInspected is true if the [Inspection] has ended the run.
 	WasInspected bool
 	// Failure says why the supervisor has given up, and Unavailable why it could not begin on this machine.

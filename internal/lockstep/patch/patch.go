@@ -1,13 +1,13 @@
-// Package patch finds the places where common runtimes ask the processor for a random number or for its cycle counter.
-// Such an instruction makes no system call, and not every machine can trap it, so the supervisor changes these places
-// in the memory of a process. It also finds where Go makes its system calls. No file is changed.
+// Package patch finds the places where a program reads the processor's cycle counter, and where common runtimes ask the
+// processor for a random number. Such an instruction makes no system call, and a trap for it is slow or missing, so the
+// supervisor changes these places in the memory of a process. It also finds where Go makes its system calls. No file is
+// changed.
 package patch
 
 import (
 	"bytes"
 	"debug/elf"
 	"encoding/binary"
-	"io"
 	"strings"
 )
 
@@ -33,71 +33,77 @@ type Targets struct {
 	Counter uint64
 	// SystemCall is the address of a function that makes a system call with the registers of Go's convention.
 	SystemCall uint64
+	// IsOwn is true if a Go program is known to read the counter only in its runtime, which saves a search of its code.
+	IsOwn bool
 }
 
-// Read examines a file. A file that cannot be parsed needs no edits, because it may run nevertheless.
-func Read(file io.ReaderAt, targets Targets) Program {
-	parsed, err := elf.NewFile(file)
+// Read examines the contents of a file. A file that cannot be parsed needs no edits, because it may run nevertheless.
+func Read(contents []byte, targets Targets) Program {
+	parsed, err := elf.NewFile(bytes.NewReader(contents))
 	if err != nil {
 		return Program{}
 	}
-	text := parsed.Section(".text")
-	if text == nil || text.Type != elf.SHT_PROGBITS || text.ReaderAt == nil {
+	section := parsed.Section(".text")
+	size := uint64(len(contents))
+	if section == nil || section.Type != elf.SHT_PROGBITS || section.Offset > size || section.Size > size-section.Offset {
 		return Program{}
 	}
-	program := Program{IsGo: parsed.Section(".go.buildinfo") != nil, EntryOffset: parsed.Entry - text.Addr + text.Offset}
+	text := code{contents[section.Offset:][:section.Size], section.Offset, section.Addr}
+	isGo := parsed.Section(".go.buildinfo") != nil
+	program := Program{IsGo: isGo, EntryOffset: parsed.Entry - text.address + text.offset}
+	if !program.IsGo || !targets.IsOwn {
+		program.Edits = counterInstructions(text)
+	}
 	if program.IsGo {
-		program.Edits = cycleCounterOfGo(text, targets.Counter)
+		program.Edits = append(program.Edits, cycleCounterOfGo(text, targets.Counter)...)
 		program.SystemCallEdits = systemCallOfGo(text, targets.SystemCall)
 	} else {
-		program.Edits = randomDeviceOfCxx(parsed, text)
+		program.Edits = append(program.Edits, randomDeviceOfCxx(parsed, text)...)
 	}
 	return program
 }
 
+// code is the section with the instructions of a file, which has it at an offset and maps it to an address.
+type code struct {
+	bytes           []byte
+	offset, address uint64
+}
+
 // cycleCounterOfGo edits runtime.cputicks, with which Go before 1.22 seeds the order of select statements and maps.
-func cycleCounterOfGo(text *elf.Section, counterAddress uint64) []Edit {
+// It reads the counter without a stop then.
+func cycleCounterOfGo(text code, counterAddress uint64) []Edit {
 	// A jump to the code for older processors precedes the pattern.
 	const jumpLength = 2
 	pattern := []byte{0x0f, 0x01, 0xf9, 0x48, 0xc1, 0xe2, 0x20, 0x48, 0x01, 0xd0} // rdtscp; shl rdx, 32; add rax, rdx
-	at, ok := find(text, pattern)
+	at, ok := text.find(pattern)
 	if !ok {
 		return nil
 	}
-	code := binary.LittleEndian.AppendUint64([]byte{0x90, 0x90, 0x48, 0xa1}, counterAddress) // mov rax, [counter]
-	return []Edit{{at - jumpLength, code}}
+	load := binary.LittleEndian.AppendUint64([]byte{0x90, 0x90, 0x48, 0xa1}, counterAddress) // mov rax, [counter]
+	return []Edit{{at - jumpLength, load}}
 }
 
 // systemCallOfGo edits Syscall6, through which all packages but the runtime make their system calls.
-func systemCallOfGo(text *elf.Section, function uint64) []Edit {
+func systemCallOfGo(text code, function uint64) []Edit {
 	// mov r10, rsi; mov rdx, rdi; mov rsi, rcx; mov rdi, rbx; syscall
-	at, ok := find(text, []byte{0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf, 0x0f, 0x05})
+	at, ok := text.find([]byte{0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf, 0x0f, 0x05})
 	if !ok {
 		return nil
 	}
-	code := binary.LittleEndian.AppendUint64([]byte{0x49, 0xbb}, function) // mov r11, function
-	return []Edit{{at, append(code, 0x41, 0xff, 0xd3, 0x90)}}              // call r11; nop
+	load := binary.LittleEndian.AppendUint64([]byte{0x49, 0xbb}, function) // mov r11, function
+	return []Edit{{at, append(load, 0x41, 0xff, 0xd3, 0x90)}}              // call r11; nop
 }
 
-// find returns the offset in the file of the first place in a section that has a pattern.
-func find(section *elf.Section, pattern []byte) (offset uint64, ok bool) {
-	chunk := make([]byte, 1<<20)
-	for from := 0; ; from += len(chunk) - len(pattern) {
-		n, err := section.ReadAt(chunk, int64(from))
-		if at := bytes.Index(chunk[:n], pattern); at >= 0 {
-			return section.Offset + uint64(from+at), true
-		}
-		if err != nil {
-			return 0, false
-		}
-	}
+// find returns the offset in the file of the first place that has a pattern.
+func (c code) find(pattern []byte) (offset uint64, ok bool) {
+	at := bytes.Index(c.bytes, pattern)
+	return c.offset + uint64(at), at >= 0
 }
 
 // randomDeviceOfCxx edits the constructor of std::random_device in libstdc++. It uses rdseed or rdrand if cpuid names
 // Intel or AMD as the vendor, and asks the kernel otherwise, so the edits change the names that it looks for.
-func randomDeviceOfCxx(file *elf.File, text *elf.Section) (edits []Edit) {
+func randomDeviceOfCxx(file *elf.File, text code) (edits []Edit) {
 	const constructor = "_ZNSt13random_device7_M_init"
-	const maxFunctionSize = 1 << 16
 	var symbols []elf.Symbol
 	if hasText(file.Section(".dynstr"), constructor) {
 		symbols, _ = file.DynamicSymbols() // a broken table has no symbol to edit
@@ -105,15 +111,15 @@ func randomDeviceOfCxx(file *elf.File, text *elf.Section) (edits []Edit) {
 		symbols, _ = file.Symbols()
 	}
 	for _, symbol := range symbols {
-		if !strings.HasPrefix(symbol.Name, constructor) || symbol.Value < text.Addr || symbol.Size > maxFunctionSize {
+		start := symbol.Value - text.address
+		if !strings.HasPrefix(symbol.Name, constructor) || start > uint64(len(text.bytes)) {
 			continue
 		}
-		code := make([]byte, symbol.Size)
-		start := symbol.Value - text.Addr
-		n, _ := text.ReadAt(code, int64(start))
-		for at := range n {
-			if rest := code[at:n]; bytes.HasPrefix(rest, []byte("Genu")) || bytes.HasPrefix(rest, []byte("Auth")) {
-				edits = append(edits, Edit{text.Offset + start + uint64(at), []byte("None")})
+		function := text.bytes[start:]
+		function = function[:min(symbol.Size, uint64(len(function)))]
+		for at := range function {
+			if rest := function[at:]; bytes.HasPrefix(rest, []byte("Genu")) || bytes.HasPrefix(rest, []byte("Auth")) {
+				edits = append(edits, Edit{text.offset + start + uint64(at), []byte("None")})
 			}
 		}
 	}

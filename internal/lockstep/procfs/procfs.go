@@ -14,8 +14,14 @@ import (
 	"time"
 )
 
-// Memory is the size of the memory that programs see, in bytes. Half of it is free.
-const Memory = 8 << 30
+const (
+	// Memory is the size of the memory that programs see, in bytes. Half of it is free.
+	Memory = 8 << 30
+	// ResidentMemory is what each process is said to use of it.
+	ResidentMemory = 16 << 20
+	// CyclesPerNanosecond is the speed of the processor's cycle counter.
+	CyclesPerNanosecond = 3
+)
 
 // Machine is what the files show instead of the real machine.
 type Machine struct {
@@ -60,8 +66,7 @@ func (m Machine) Text(name string, real io.Reader) (text string, isRewritten boo
 	case name == "/proc/uptime":
 		return fmt.Sprintf("%.2f 0.00\n", m.Uptime.Seconds()), true
 	case name == "/proc/cpuinfo":
-		first, _, _ := strings.Cut(read(), "\n\n")
-		return withoutLines(first+"\n\n", "cpu MHz", "bogomips"), true
+		return firstProcessor(read()), true
 	case name == "/proc/sys/kernel/random/uuid":
 		r := m.Random
 		return fmt.Sprintf("%08x-%04x-4%03x-8%03x-%012x\n", r.Uint32(), r.IntN(1<<16), r.IntN(1<<12), r.IntN(1<<12),
@@ -76,6 +81,25 @@ func (m Machine) Text(name string, real io.Reader) (text string, isRewritten boo
 		text, isRewritten = fixed[base]
 		return text, isRewritten
 	}
+}
+
+// firstProcessor rewrites the file of proc_cpuinfo(5) to that of a machine with one processor.
+func firstProcessor(text string) string {
+	const megahertz = CyclesPerNanosecond * 1000
+	values := map[string]string{
+		"cpu MHz": fmt.Sprintf("%d.000", megahertz), "bogomips": fmt.Sprintf("%d.00", 2*megahertz),
+		"siblings": "1", "cpu cores": "1",
+	}
+	first, _, _ := strings.Cut(text, "\n\n")
+	var steady strings.Builder
+	for line := range strings.Lines(first + "\n\n") {
+		key, _, _ := strings.Cut(line, ":")
+		if value := values[strings.TrimSpace(key)]; value != "" {
+			line = key + ": " + value + "\n"
+		}
+		steady.WriteString(line)
+	}
+	return steady.String()
 }
 
 // state returns the letter for the state of a thread whose real state is known.
@@ -123,7 +147,7 @@ func (m Machine) status(text string) string {
 			names := map[string]string{"S": "sleeping", "T": "stopped", "Z": "zombie", "X": "dead"}
 			line = fmt.Sprintf("State:\t%s (%s)\n", letter, names[letter])
 		case strings.HasPrefix(key, "Vm") || strings.HasPrefix(key, "Rss"):
-			line = key + ":\t   16384 kB\n"
+			line = fmt.Sprintf("%s:\t%8d kB\n", key, ResidentMemory>>10)
 		}
 		steady.WriteString(line)
 	}
@@ -158,7 +182,7 @@ func (m Machine) listeners(real io.Reader) string {
 	slices.SortFunc(rows, func(a, b []string) int { return strings.Compare(a[local], b[local]) })
 	for _, f := range rows {
 		table = append(table, fmt.Sprintf("   0: %s %s 0A 00000000:00000000 00:00000000 00000000 %5s 0 %s 1",
-			f[local], f[remote], f[user], m.inode(f[inode])))
+			f[local], f[remote], f[user], m.Inode(f[inode])))
 	}
 	return strings.Join(table, "\n") + "\n"
 }
@@ -169,11 +193,11 @@ func (m Machine) Link(target string) string {
 	if kind != "socket" && kind != "pipe" {
 		return target
 	}
-	return kind + ":[" + m.inode(inode) + "]"
+	return kind + ":[" + m.Inode(inode) + "]"
 }
 
-// inode replaces a number that the kernel counts for the whole machine, so that even its length differs between runs.
-func (m Machine) inode(real string) string {
+// Inode replaces a number that the kernel counts for the whole machine, so that even its length differs between runs.
+func (m Machine) Inode(real string) string {
 	const first = 10000
 	if m.Inodes[real] == "" {
 		m.Inodes[real] = strconv.Itoa(first + len(m.Inodes))

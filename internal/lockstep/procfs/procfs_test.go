@@ -27,6 +27,10 @@ func TestFilesLoseWhatDiffersBetweenRuns(t *testing.T) {
 			"State:\tT (stopped)\nPid:\t7\nVmRSS:\t   16384 kB\n",
 		},
 		{
+			"/proc/cpuinfo", "processor\t: 0\ncpu MHz\t\t: 2417.3\ncpu cores\t: 8\n\nprocessor\t: 1\n\n",
+			"processor\t: 0\ncpu MHz\t\t: 3000.000\ncpu cores\t: 1\n\n",
+		},
+		{
 			"/proc/1/net/tcp",
 			"sl\n" + row("1", "0051", "7") + row("2", "0050", "8") + strings.Replace(row("3", "0052", "9"), "0A", "01", 1),
 			"sl\n" + row("0", "0050", "10000") + row("0", "0051", "10001"),

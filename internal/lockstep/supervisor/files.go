@@ -16,29 +16,48 @@ import (
 // This file handles the calls on files. It records which of them may reach a FUSE server, because the supervisor must
 // later decide why a thread sleeps in the kernel (see blocked.go).
 
-// fileTraps returns the further traps of a run in which programs serve FUSE.
-func fileTraps() []trap {
+// fileTraps returns the traps for the calls that change a file or show its times. In a run in which programs serve
+// FUSE, all other calls on files stop too.
+func fileTraps(servesFUSE bool) []trap {
 	type s = *supervisor
-	return []trap{
-		on(useDescriptors(0), unix.SYS_CLOSE, unix.SYS_FSTAT, unix.SYS_FSTATFS, unix.SYS_LSEEK, unix.SYS_PREAD64,
-			unix.SYS_PWRITE64, unix.SYS_PREADV, unix.SYS_PWRITEV, unix.SYS_PREADV2, unix.SYS_PWRITEV2, unix.SYS_FTRUNCATE,
-			unix.SYS_FALLOCATE, unix.SYS_GETDENTS64, unix.SYS_FCHMOD, unix.SYS_FCHOWN, unix.SYS_FADVISE64,
-			unix.SYS_READAHEAD, unix.SYS_SYNC_FILE_RANGE, unix.SYS_FSETXATTR, unix.SYS_FREMOVEXATTR),
-		on(useDescriptors(1), unix.SYS_DUP2, unix.SYS_DUP3),
-		on(useDescriptors(0, 2), unix.SYS_COPY_FILE_RANGE),
-		on(usePath(0), unix.SYS_OPEN, unix.SYS_CREAT, unix.SYS_STAT, unix.SYS_LSTAT, unix.SYS_STATFS, unix.SYS_ACCESS,
-			unix.SYS_TRUNCATE, unix.SYS_RENAME, unix.SYS_MKDIR, unix.SYS_RMDIR, unix.SYS_LINK, unix.SYS_UNLINK,
-			unix.SYS_CHDIR, unix.SYS_CHMOD, unix.SYS_CHOWN, unix.SYS_LCHOWN, unix.SYS_UTIME,
-			unix.SYS_UTIMES, unix.SYS_MKNOD, unix.SYS_SETXATTR, unix.SYS_GETXATTR, unix.SYS_LGETXATTR),
-		on(usePath(1), unix.SYS_SYMLINK),
-		on(usePathAt(0), unix.SYS_OPENAT, unix.SYS_OPENAT2, unix.SYS_NEWFSTATAT, unix.SYS_STATX, unix.SYS_FACCESSAT,
-			unix.SYS_FACCESSAT2, unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2, unix.SYS_MKDIRAT, unix.SYS_LINKAT,
-			unix.SYS_UNLINKAT, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, unix.SYS_FCHOWNAT,
-			unix.SYS_UTIMENSAT, unix.SYS_MKNODAT),
-		on(usePathAt(1), unix.SYS_SYMLINKAT),
-		on(s.mapFile, unix.SYS_MMAP).unless(3, unix.BPF_JSET, unix.MAP_ANONYMOUS),
-		on(s.syncMapping, unix.SYS_MSYNC),
+	timed := []trap{
+		on(showStatus(useDescriptors(0)), unix.SYS_FSTAT),
+		on(showStatus(usePath(plain(0))), unix.SYS_STAT, unix.SYS_LSTAT),
+		on(showStatus(usePath(at(0))), unix.SYS_NEWFSTATAT, unix.SYS_STATX),
+		on(s.changeView, unix.SYS_SETUID, unix.SYS_SETREUID, unix.SYS_SETRESUID, unix.SYS_SETFSUID, unix.SYS_CAPSET,
+			unix.SYS_CHROOT, unix.SYS_PIVOT_ROOT, unix.SYS_UNSHARE, unix.SYS_SETNS, unix.SYS_MOUNT),
+		on(s.open, unix.SYS_OPEN).when(1, unix.BPF_JSET, changingFlags),
+		on(s.open, unix.SYS_OPENAT).when(2, unix.BPF_JSET, changingFlags),
+		on(s.open, unix.SYS_CREAT, unix.SYS_OPENAT2),
+		on(changeDescriptor(ofContent, 0), unix.SYS_PWRITE64, unix.SYS_PWRITEV, unix.SYS_PWRITEV2, unix.SYS_FTRUNCATE,
+			unix.SYS_FALLOCATE),
+		on(changeDescriptor(ofContent, 0, 2), unix.SYS_COPY_FILE_RANGE),
+		on(changeDescriptor(ofStatus, 0), unix.SYS_FCHMOD, unix.SYS_FCHOWN, unix.SYS_FSETXATTR, unix.SYS_FREMOVEXATTR),
+		on(changePath(ofContent, plain(0)), unix.SYS_TRUNCATE),
+		on(changePath(ofStatus, plain(0)), unix.SYS_CHMOD, unix.SYS_CHOWN, unix.SYS_LCHOWN, unix.SYS_SETXATTR),
+		on(changePath(ofStatus, at(0)), unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, unix.SYS_FCHOWNAT),
+		on(changePath(ofAccess|ofContent, plain(0)), unix.SYS_UTIME, unix.SYS_UTIMES),
+		on(changePath(ofAccess|ofContent, at(0)), unix.SYS_FUTIMESAT),
+		on(s.setTimes, unix.SYS_UTIMENSAT),
+		on(changeEntries(ofBirth, plain(0)), unix.SYS_MKDIR, unix.SYS_MKNOD, unix.SYS_RMDIR, unix.SYS_UNLINK),
+		on(changeEntries(ofBirth, at(0)), unix.SYS_MKDIRAT, unix.SYS_MKNODAT, unix.SYS_UNLINKAT),
+		on(changeEntries(ofBirth, plain(1)), unix.SYS_SYMLINK),
+		on(changeEntries(ofBirth, at(1)), unix.SYS_SYMLINKAT),
+		on(changeEntries(ofStatus, plain(0), plain(1)), unix.SYS_RENAME, unix.SYS_LINK),
+		on(changeEntries(ofStatus, at(0), at(2)), unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2, unix.SYS_LINKAT),
 	}
+	if !servesFUSE {
+		return timed
+	}
+	return append(timed,
+		on(useDescriptors(0), unix.SYS_CLOSE, unix.SYS_FSTATFS, unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PREADV,
+			unix.SYS_PREADV2, unix.SYS_GETDENTS64, unix.SYS_FADVISE64, unix.SYS_READAHEAD, unix.SYS_SYNC_FILE_RANGE),
+		on(useDescriptors(1), unix.SYS_DUP2, unix.SYS_DUP3),
+		on(usePath(plain(0)), unix.SYS_OPEN, unix.SYS_STATFS, unix.SYS_ACCESS, unix.SYS_CHDIR, unix.SYS_GETXATTR,
+			unix.SYS_LGETXATTR),
+		on(usePath(at(0)), unix.SYS_OPENAT, unix.SYS_FACCESSAT, unix.SYS_FACCESSAT2),
+		on(s.mapFile, unix.SYS_MMAP).unless(3, unix.BPF_JSET, unix.MAP_ANONYMOUS),
+		on(s.syncMapping, unix.SYS_MSYNC))
 }
 
 // isPrivate reports whether a path is among the run's own files, which are in memory or on FUSE. Nothing outside the
@@ -68,38 +87,44 @@ func useDescriptors(arguments ...int) handler {
 }
 
 // usePath returns the handler for a call that has a path as an argument.
-func usePath(argument int) handler {
-	return func(s *supervisor, t *thread) bool { return s.useFile(t, t.loadPath(unix.AT_FDCWD, t.Arg(argument))) }
+func usePath(argument pathArgument) handler {
+	return func(s *supervisor, t *thread) bool { return !s.job.ServesFUSE || s.useFile(t, argument.load(t)) }
 }
 
-// usePathAt returns the handler for a call that has a directory as an argument, and a path as the next one.
-func usePathAt(argument int) handler {
-	return func(s *supervisor, t *thread) bool {
-		return s.useFile(t, t.loadPath(int32(t.Arg(argument)), t.Arg(argument+1)))
+// loadText reads a path as the program has written it.
+func (t *thread) loadText(address uint64) string {
+	short := t.Load[[256]byte](address)
+	if text, _, isComplete := bytes.Cut(short[:], []byte{0}); isComplete {
+		return string(text)
 	}
+	long := t.Load[[unix.PathMax]byte](address)
+	return unix.ByteSliceToString(long[:])
 }
 
-// loadPath returns the beginning of a path as an absolute one, without following its links.
+// loadPath returns a path as an absolute one, without following its links.
 func (t *thread) loadPath(directory int32, address uint64) string {
-	text := t.Load[[256]byte](address)
-	name, _, _ := bytes.Cut(text[:], []byte{0})
+	name := t.loadText(address)
 	switch {
-	case text[0] == '/':
-		return path.Clean(string(name))
+	case path.IsAbs(name):
+		return path.Clean(name)
 	case directory == unix.AT_FDCWD:
-		return path.Join(t.Link("cwd"), string(name))
+		return path.Join(t.Link("cwd"), name)
 	}
-	return path.Join(t.process.nameOf(uint64(directory)), string(name))
+	return path.Join(t.process.nameOf(uint64(directory)), name)
 }
 
 func (s *supervisor) mapFile(t *thread) bool {
-	name := t.process.nameOf(t.Arg(4))
-	if t.Arg(2)&unix.PROT_EXEC != 0 && strings.Contains(name, "/libstdc++") {
-		return s.mapLibrary(t)
+	if t.isHandwritten() && !t.trapsCounter {
+		t.process.writesCode = true
+		return s.switchCounter(t)
 	}
-	s.useFile(t, name)
+	if t.Arg(3)&unix.MAP_ANONYMOUS != 0 {
+		return true
+	}
+	s.useFile(t, t.process.nameOf(t.Arg(4)))
 	t.process.mapsFUSE = t.process.mapsFUSE || t.usesFUSE
-	return true
+	isPrivateCode := t.Arg(2)&unix.PROT_EXEC != 0 && t.Arg(3)&unix.MAP_SHARED == 0
+	return !isPrivateCode || s.mapLibrary(t)
 }
 
 func (s *supervisor) syncMapping(t *thread) bool {
@@ -108,10 +133,11 @@ func (s *supervisor) syncMapping(t *thread) bool {
 }
 
 // submitIO allows the requests of io_submit(2) that the kernel completes within that call. These are reads and writes
-// of files in memory or on FUSE.
+// of files in memory or on FUSE. Any other request fails, as a sync or a poll did before Linux 4.18.
 func (s *supervisor) submitIO(t *thread) bool {
 	const maxRequests = 1 << 16
-	const transfers = 1<<0 | 1<<1 | 1<<7 | 1<<8 // IOCB_CMD_PREAD, PWRITE, PREADV and PWRITEV
+	const writes = 1<<1 | 1<<8             // IOCB_CMD_PWRITE and PWRITEV
+	const transfers = writes | 1<<0 | 1<<7 // with PREAD and PREADV
 	type request struct {
 		_            [16]byte
 		operation, _ uint16
@@ -119,12 +145,18 @@ func (s *supervisor) submitIO(t *thread) bool {
 	}
 	addresses := make([]uint64, min(t.Arg(1), maxRequests))
 	t.Read(t.Arg(2), tracee.Bytes(addresses))
-	for _, address := range addresses {
+	for i, address := range addresses {
 		r := t.Load[request](address)
 		name := t.process.nameOf(uint64(r.fd))
-		if uint64(transfers)>>r.operation&1 == 0 || !s.isPrivate(name) {
-			return unsupported("io_submit for more than reads and writes in its own directory",
-				"turn off its asynchronous I/O")(s, t)
+		isAllowed := uint64(transfers)>>r.operation&1 != 0 && s.isPrivate(name)
+		if !isAllowed && i == 0 {
+			return refuse("io_submit", unix.EINVAL)(s, t)
+		}
+		if !isAllowed { // the kernel submits the requests before a wrong one
+			return s.attempt(t, 1, uint64(i))
+		}
+		if uint64(writes)>>r.operation&1 != 0 {
+			s.touchDescriptor(t, uint64(r.fd), ofContent)
 		}
 		s.useFile(t, name)
 	}

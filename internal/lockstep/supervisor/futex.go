@@ -4,6 +4,8 @@ package supervisor
 
 import (
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // The operations and flags of futex(2).
@@ -12,13 +14,13 @@ const (
 	futexWake           = 1
 	futexRequeue        = 3
 	futexCompareRequeue = 4
-	futexUnlockPI       = 7
 	futexWaitBits       = 9
 	futexWakeBits       = 10
 	futexPrivate        = 128
 	futexWallClock      = 256
 
 	anyWaiter = 0xffffffff
+	ownerDied = 1 << 30 // in the word of a robust futex
 )
 
 // futexWait is zero unless a thread waits for a futex.
@@ -37,16 +39,19 @@ func (s *supervisor) futex(t *thread) bool {
 		bits = uint32(t.Arg(5))
 	}
 	count := max(int64(int32(t.Arg(2))), 1)
-	switch operation {
-	case futexWaitOp, futexWaitBits:
+	waits := operation == futexWaitOp || operation == futexWaitBits
+	if bits == 0 || address%4 != 0 || flags&futexWallClock != 0 && operation != futexWaitBits {
+		return true // the kernel knows the right error
+	}
+	switch {
+	case waits:
 		return s.waitForFutex(t, flags, bits)
-	case futexRequeue, futexCompareRequeue: // every waiter must expect to be woken without a reason
-		count = never
-	case futexWake, futexWakeBits:
-	case futexUnlockPI: // with which glibc asks whether the kernel has such locks
-		return true
-	default:
-		return unsupported("futex with priority inheritance or FUTEX_WAKE_OP", "let it use ordinary mutexes")(s, t)
+	case operation == futexCompareRequeue && t.Load[uint32](address) != uint32(t.Arg(5)):
+		return t.fail(unix.EAGAIN)
+	case operation == futexRequeue || operation == futexCompareRequeue:
+		count = never // every waiter must expect to be woken without a reason
+	case operation != futexWake && operation != futexWakeBits:
+		return refuse("futex with priority inheritance or FUTEX_WAKE_OP", unix.ENOSYS)(s, t)
 	}
 	if flags&futexPrivate == 0 {
 		s.wakeOtherProcesses(t.process, address)
@@ -60,11 +65,15 @@ func (s *supervisor) waitForFutex(t *thread, flags, bits uint32) bool {
 	}
 	var until deadline
 	if !t.hasWaited {
-		if t.Load[uint32](t.Arg(0)) != uint32(t.Arg(2)) {
+		timeout, isValid := t.checkTime(t.Arg(3), nanoseconds)
+		var word [1]uint32
+		if !isValid || !t.Read(t.Arg(0), tracee.Bytes(word[:])) {
+			return true // the kernel knows the right error
+		}
+		if word[0] != uint32(t.Arg(2)) {
 			return t.fail(unix.EAGAIN)
 		}
 		t.futex = futexWait{address: t.Arg(0), bits: bits, isShared: flags&futexPrivate == 0}
-		timeout := t.loadTime(t.Arg(3), nanoseconds)
 		switch {
 		case flags&^(futexPrivate|futexWallClock) == futexWaitOp:
 			until = s.after(t, timeout)
@@ -97,6 +106,17 @@ func (s *supervisor) wakeOtherProcesses(p *process, address uint64) {
 	const pageSize = 4096
 	for _, t := range s.threads {
 		if t.process != p && t.futex.isShared && t.futex.address%pageSize == address%pageSize {
+			t.futex.isWoken = true
+			t.wake()
+		}
+	}
+}
+
+// wakeHeirsOfMutexes wakes the threads that wait for a robust mutex whose owner has ended. The kernel has marked its
+// word (see set_robust_list(2)).
+func (s *supervisor) wakeHeirsOfMutexes() {
+	for _, t := range s.threads {
+		if t.futex.isShared && t.Load[uint32](t.futex.address)&ownerDied > uint32(t.Arg(2))&ownerDied {
 			t.futex.isWoken = true
 			t.wake()
 		}

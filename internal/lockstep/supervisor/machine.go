@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/procfs"
+	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // This file answers the calls that would reveal the real machine or its random numbers.
@@ -31,25 +32,58 @@ func (s *supervisor) randomize(t *thread, address, size uint64) int64 {
 
 // describeMachine shows a machine with one processor, because runtimes spin while they wait if there are more.
 func (s *supervisor) describeMachine(t *thread) bool {
-	const ticksPerSecond = 100
+	const tick = int64(10 * time.Millisecond)
 	switch t.Call() {
 	case unix.SYS_GETRANDOM:
 		return t.answer(s.randomize(t, t.Arg(0), t.Arg(1)))
 	case unix.SYS_GETCPU:
 		t.Store(t.Arg(0), uint32(0))
 		t.Store(t.Arg(1), uint32(0))
-	case unix.SYS_SCHED_GETAFFINITY:
-		t.Store(t.Arg(2), uint64(1))
-		return t.answer(8)
+	case unix.SYS_SCHED_GETAFFINITY, unix.SYS_SCHED_SETAFFINITY:
+		return s.useAffinity(t)
 	case unix.SYS_GETRUSAGE:
-		t.Store(t.Arg(1), unix.Rusage{})
+		var used int64
+		switch int32(t.Arg(0)) {
+		case unix.RUSAGE_SELF:
+			used = t.process.usedTime
+		case unix.RUSAGE_THREAD:
+			used = t.processorTime
+		case unix.RUSAGE_CHILDREN:
+			used = t.process.childrenTime
+		default:
+			return t.fail(unix.EINVAL)
+		}
+		t.Store(t.Arg(1), unix.Rusage{Utime: unix.NsecToTimeval(used), Maxrss: procfs.ResidentMemory >> 10})
 	case unix.SYS_TIMES:
-		t.Store(t.Arg(0), unix.Tms{})
-		return t.answer(s.now / (int64(time.Second) / ticksPerSecond))
+		t.Store(t.Arg(0), unix.Tms{Utime: t.process.usedTime / tick, Cutime: t.process.childrenTime / tick})
+		return t.answer(s.now / tick)
 	case unix.SYS_SYSINFO:
 		t.Store(t.Arg(0), unix.Sysinfo_t{
 			Uptime: s.now / int64(time.Second), Totalram: procfs.Memory, Freeram: procfs.Memory / 2, Unit: 1,
 		})
+	}
+	return t.answer(0)
+}
+
+// useAffinity lets a program choose any processors, because its configuration may name those of the real machine.
+func (s *supervisor) useAffinity(t *thread) bool {
+	const wordSize = 8
+	id, size := int(int32(t.Arg(0))), uint32(t.Arg(1))
+	if id != 0 && s.findThread(id) == nil {
+		return t.fail(unix.ESRCH)
+	}
+	if t.Call() == unix.SYS_SCHED_GETAFFINITY {
+		if size == 0 || size%wordSize != 0 {
+			return t.fail(unix.EINVAL)
+		}
+		t.Store(t.Arg(2), uint64(1))
+		return t.answer(wordSize)
+	}
+	var chosen [1]unix.CPUSet
+	text := tracee.Bytes(chosen[:])
+	t.Read(t.Arg(2), text[:min(int(size), len(text))])
+	if chosen[0].Count() == 0 {
+		return t.fail(unix.EINVAL)
 	}
 	return t.answer(0)
 }

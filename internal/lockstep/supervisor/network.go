@@ -21,7 +21,15 @@ type network struct {
 	guest.Network
 	lastPort int
 	// bound has the addresses that hosts have bound.
-	bound map[netip.AddrPort]bool
+	bound     map[netip.AddrPort]bool
+	listeners []*listener
+	// closings is the epoll set of [network.watchConnection], or 0.
+	closings int
+	groups   []*portGroup
+	// options has the values of the [keptOptions] that programs have set. The kernel checks and rounds each of them on the
+	// socket sample, which is never connected.
+	options map[socketOption][]byte
+	sample  int
 }
 
 // The range from which Linux takes the ports of sockets that ask for none.
@@ -68,24 +76,31 @@ func loopbackOf(host netip.Addr) netip.Addr {
 type socket struct {
 	fd     int
 	isIPv6 bool
-	port   int // to which it is bound, or 0
+	// local is the address to which it is bound. Its port is 0 if there is none.
+	local netip.AddrPort
 }
 
-// borrowSocket returns the socket and the address of a call of bind or connect. It reports false for any other family.
-func (t *thread) borrowSocket() (_ socket, asked netip.AddrPort, ok bool) {
-	asked, ok = t.loadAddress(t.Arg(1))
-	if !ok {
-		return socket{}, asked, false
-	}
-	fd := t.borrow(t.Arg(0), 0)
+// socketOf reports false for a descriptor that is no socket of IPv4 or IPv6.
+func socketOf(fd int) (_ socket, ok bool) {
 	own, _ := unix.Getsockname(fd) // the kernel reports a descriptor that is no socket
 	switch own := own.(type) {
 	case *unix.SockaddrInet4:
-		return socket{fd, false, own.Port}, asked, asked.Addr().Is4()
+		return socket{fd, false, netip.AddrPortFrom(netip.AddrFrom4(own.Addr), uint16(own.Port))}, true
 	case *unix.SockaddrInet6:
-		return socket{fd, true, own.Port}, asked, true
+		return socket{fd, true, netip.AddrPortFrom(netip.AddrFrom16(own.Addr).Unmap(), uint16(own.Port))}, true
 	}
-	return socket{}, asked, false
+	return socket{}, false
+}
+
+// borrowSocket returns the socket and the address of a call of bind or connect. It reports false for any other family,
+// and for an address that is too short.
+func (t *thread) borrowSocket() (_ socket, asked netip.AddrPort, ok bool) {
+	asked, ok = t.loadAddress(t.Arg(1))
+	if !ok || int32(t.Arg(2)) < unix.SizeofSockaddrInet4 {
+		return socket{}, asked, false
+	}
+	s, ok := socketOf(t.borrow(t.Arg(0), 0))
+	return s, asked, ok && (s.isIPv6 || asked.Addr().Is4())
 }
 
 // The offsets in struct sockaddr_in and struct sockaddr_in6.
@@ -130,6 +145,19 @@ func (n *network) bindTo(s socket, ip netip.Addr, port int) (int, error) {
 	return 0, unix.EADDRINUSE
 }
 
+// ensurePort binds a socket that has no port, to an address or with zero to all. Otherwise the kernel would choose one.
+func (n *network) ensurePort(s socket, ip netip.Addr) {
+	if s.local.Port() != 0 {
+		return
+	}
+	if !ip.IsValid() && s.isIPv6 {
+		ip = netip.IPv6Unspecified()
+	} else if !ip.IsValid() {
+		ip = netip.IPv4Unspecified()
+	}
+	_, _ = n.bindTo(s, ip, 0) // the call of the program reports what is wrong with the socket
+}
+
 // answerWith gives a call the result of the supervisor's own.
 func (t *thread) answerWith(err error) bool {
 	errno, _ := err.(unix.Errno)
@@ -139,7 +167,7 @@ func (t *thread) answerWith(err error) bool {
 func (s *supervisor) bind(t *thread) bool {
 	socket, asked, ok := t.borrowSocket()
 	host, ip := t.process.host, asked.Addr()
-	if !ok || !host.IsValid() && asked.Port() != 0 {
+	if !ok {
 		return true
 	}
 	if host.IsValid() {
@@ -154,11 +182,25 @@ func (s *supervisor) bind(t *thread) bool {
 			ip = loopbackOf(host)
 		}
 	}
+	if s.network.isHeld(socket, netip.AddrPortFrom(ip, asked.Port()), s.now) {
+		return t.fail(unix.EADDRINUSE)
+	}
+	if !host.IsValid() && asked.Port() != 0 { // the kernel checks the privileges of the program itself
+		result, hasStopped := s.perform(t, unix.SYS_BIND)
+		if hasStopped && result == 0 {
+			s.network.join(socket.fd, t.Arg(0), unix.IPPROTO_UDP)
+		}
+		return hasStopped
+	}
 	port, err := s.network.bindTo(socket, ip, int(asked.Port()))
-	if err == nil && host.IsValid() {
+	if err != nil {
+		return t.answerWith(err)
+	}
+	if host.IsValid() {
 		s.network.bound[netip.AddrPortFrom(ip, uint16(port))] = true
 	}
-	return t.answerWith(err)
+	s.network.join(socket.fd, t.Arg(0), unix.IPPROTO_UDP)
+	return t.answer(0)
 }
 
 func (s *supervisor) connect(t *thread) bool {
@@ -171,14 +213,11 @@ func (s *supervisor) connect(t *thread) bool {
 		s.giveUp(fmt.Errorf("%s %w", t.process.name, err))
 		return false
 	}
-	if socket.port == 0 {
-		source := route.Source
-		if !source.IsValid() && socket.isIPv6 {
-			source = netip.IPv6Unspecified()
-		} else if !source.IsValid() {
-			source = netip.IPv4Unspecified()
-		}
-		_, _ = s.network.bindTo(socket, source, 0) // otherwise the kernel chooses a port
+	s.network.ensurePort(socket, route.Source)
+	protocol := protocolOf(socket.fd)
+	s.network.balance(s.processes, protocol, route.Actual.Port())
+	if protocol == unix.IPPROTO_TCP {
+		s.network.watchConnection(socket, route.Actual)
 	}
 	if route.Actual == asked {
 		return true
@@ -244,13 +283,14 @@ func (s *supervisor) namePeer(t *thread) bool {
 // listen lengthens the queue of a socket, because the kernel repeats in real time what does not fit into it.
 func (s *supervisor) listen(t *thread) bool {
 	const longestQueue = 4096
-	return s.attempt(t, 1, longestQueue)
-}
-
-// ignoreTimeout skips the options of TCP that start a timer of the kernel, which runs in real time. For example, Go
-// asks for a keepalive probe after 15 s. If the peer has closed its end, the probe resets the connection, but only in a
-// run that is slow enough.
-func (s *supervisor) ignoreTimeout(t *thread) bool {
-	const level = 1 // the argument
-	return int32(t.Arg(level)) != unix.IPPROTO_TCP || t.answer(0)
+	fd := t.borrow(t.Arg(0), 0)
+	if socket, ok := socketOf(fd); ok && isTCP(fd) {
+		s.network.ensurePort(socket, netip.Addr{})
+	}
+	result, hasStopped := s.perform(t, unix.SYS_LISTEN, t.Arg(0), longestQueue)
+	if socket, ok := socketOf(fd); ok && hasStopped && result == 0 {
+		s.network.addListener(socket)
+		s.network.join(fd, t.Arg(0), unix.IPPROTO_TCP)
+	}
+	return hasStopped
 }

@@ -34,9 +34,24 @@ type process struct {
 	fuseDevice int
 	// promptMonitorSleeps is the number of sleeps of Go's monitor thread that are not prolonged.
 	promptMonitorSleeps int
-	lastTimerID         int32
 	lastRead            machineFile
 	signalFiles         []*signalFile
+	// taker is the thread that gets the next signal of the process, or nil.
+	taker *thread
+	// mayGetUnseenSignals is true if the kernel may send it a signal on its own, such as SIGIO. Of these, seenSignals
+	// were pending when the supervisor last looked.
+	mayGetUnseenSignals bool
+	seenSignals         uint64
+	news                childNews
+	// usedTime is the virtual processor time of all threads that it has had. Its descendants that have ended have used
+	// childrenTime.
+	usedTime, childrenTime int64
+	// hasOwnView is true if it may have other rights or mounts than the supervisor.
+	hasOwnView bool
+	// creator is the process that has started it, or nil.
+	creator *process
+	// family is nil for the processes of the first program.
+	family *family
 }
 
 // copyDescriptor returns a copy of one of the process's descriptors, or -1.
@@ -51,7 +66,7 @@ func (p *process) copyDescriptor(fd int) int {
 // nameOf returns what a descriptor refers to: a path, or a name such as socket:[4711].
 func (p *process) nameOf(fd uint64) string {
 	var number [16]byte
-	var name [256]byte
+	var name [1024]byte
 	strconv.AppendInt(number[:0], int64(int32(fd)), 10)
 	n, _, errno := unix.RawSyscall6(unix.SYS_READLINKAT, uintptr(p.descriptors), uintptr(unsafe.Pointer(&number)),
 		uintptr(unsafe.Pointer(&name)), uintptr(len(name)), 0, 0)
@@ -78,6 +93,9 @@ func (s *supervisor) adoptProcess(pid int, parent *process) (_ *thread, err erro
 		p.clocks = parent.clocks
 		p.program = parent.program
 		p.host = parent.host
+		p.family = parent.family
+		p.creator = parent
+		p.hasOwnView = parent.hasOwnView
 		p.signalFiles = slices.Clone(parent.signalFiles)
 	}
 	p.pidfd, err = unix.PidfdOpen(pid, 0)
@@ -106,17 +124,21 @@ func (s *supervisor) adoptChild(parent *thread) {
 	case unix.SYS_VFORK:
 		flags = unix.CLONE_VFORK
 	}
+	var t *thread
+	var err error
 	if flags&unix.CLONE_THREAD != 0 {
-		t := s.adoptThread(child.ID, parent.process)
-		if flags&unix.CLONE_CHILD_CLEARTID != 0 {
-			t.clearedAtExit = parent.Arg(3)
-		}
-		return
+		t = s.adoptThread(child.ID, parent.process)
+	} else {
+		t, err = s.adoptProcess(child.ID, parent.process)
 	}
-	t, err := s.adoptProcess(child.ID, parent.process)
 	if err != nil {
 		s.giveUp(err)
 		return
+	}
+	t.trapsCounter = parent.trapsCounter
+	t.process.hasOwnView = t.process.hasOwnView || flags&unix.CLONE_NEWNS != 0
+	if flags&unix.CLONE_CHILD_CLEARTID != 0 {
+		t.clearedAtExit = parent.Arg(3)
 	}
 	if flags&unix.CLONE_VFORK != 0 {
 		t.process.vforkParent = parent
@@ -163,6 +185,8 @@ func (s *supervisor) exitThread(t *thread) bool {
 	if t == p.threads[0] { // it stays until the others have ended, because /proc and pidfds need it
 		if len(p.threads) > 1 {
 			t.wakeAt = never
+			t.Store(t.clearedAtExit, uint32(0))
+			s.wakeFutex(p, t.clearedAtExit, anyWaiter, never)
 		}
 		return len(p.threads) == 1
 	}
@@ -171,6 +195,7 @@ func (s *supervisor) exitThread(t *thread) bool {
 		return false
 	}
 	s.wakeFutex(p, t.clearedAtExit, anyWaiter, never)
+	s.wakeHeirsOfMutexes()
 	if first := p.threads[0]; len(p.threads) == 1 && first.handler != nil && first.Call() == unix.SYS_EXIT {
 		first.wake()
 	}
@@ -214,6 +239,7 @@ func (s *supervisor) bury(p *process) {
 			return
 		}
 	}
+	p.creator.childrenTime += p.usedTime + p.childrenTime
 	closeDescriptor(p.pidfd)
 	closeDescriptor(p.descriptors)
 	p.releaseVforkParent()
@@ -224,6 +250,8 @@ func (s *supervisor) bury(p *process) {
 			t.wake()
 		}
 	}
+	s.network.noticeClosings(s.now)
+	s.wakeHeirsOfMutexes()
 	s.buryKilled()
 	s.noticeSignals()
 	s.settle() // the kernel fails the requests to a server that has ended
@@ -270,12 +298,14 @@ func (s *supervisor) awaitChild(t *thread) bool {
 		options, usage = 3, 4
 	}
 	blocks := t.Arg(options)&unix.WNOHANG == 0
+	if s.reportNews(t, t.Arg(options)) {
+		return true
+	}
 	if !s.attempt(t, options, t.Arg(options)|unix.WNOHANG) {
 		return false
 	}
 	t.Store(t.Arg(usage), unix.Rusage{})
-	const pidOffset = 16 // in siginfo_t
-	hasChild := t.Result() != 0 || t.Call() == unix.SYS_WAITID && t.Load[int32](t.Arg(2)+pidOffset) != 0
+	hasChild := t.Result() != 0 || t.Call() == unix.SYS_WAITID && t.Load[signalInfo](t.Arg(2)).pid != 0
 	if hasChild || !blocks {
 		return true
 	}
@@ -283,51 +313,43 @@ func (s *supervisor) awaitChild(t *thread) bool {
 	return s.repeatAt(t, never)
 }
 
-// attempt performs a call with another value for an argument, which keeps it from blocking. It reports whether the
-// thread has stopped at the end of the call.
-func (s *supervisor) attempt(t *thread, argument int, value uint64) bool {
-	original := t.Arg(argument)
-	t.SetArg(argument, value)
-	t.StoreRegs()
-	if !s.finishCall(t) {
-		return false
-	}
-	t.SetArg(argument, original)
-	t.StoreRegs()
+// setExitAddress handles set_tid_address, with which the first thread lets others wait for its end.
+func (s *supervisor) setExitAddress(t *thread) bool {
+	t.clearedAtExit = t.Arg(0)
 	return true
 }
 
-// substitute performs another call in place of the call of a thread, which gets its result. It reports whether the
-// thread has stopped at the end of the call.
-func (s *supervisor) substitute(t *thread, call uint64, arguments ...uint64) bool {
-	original := t.Regs
-	t.Regs.Orig_rax = call
-	for i, value := range arguments {
-		t.SetArg(i, value)
-	}
-	t.StoreRegs()
-	if !s.finishCall(t) {
-		return false
-	}
-	original.Rax = t.Regs.Rax
-	t.Regs = original
-	t.StoreRegs()
-	return true
+// openProcess handles pidfd_open. The first program does without it, which saves it many calls.
+func (s *supervisor) openProcess(t *thread) bool {
+	return t.process.file != s.root.file || t.fail(unix.ENOSYS)
 }
 
-// repeatAt makes a thread repeat its last call, which would have blocked, when it wakes.
-func (s *supervisor) repeatAt(t *thread, at int64) bool {
-	t.wakeAt = at
-	t.handler = func(_ *supervisor, t *thread) bool {
-		if t.mayHaveSignal && t.hasSignal() {
-			const restartIfAllowed = 512 // ERESTARTSYS, which the kernel turns into EINTR or a repetition
-			t.Regs.Rax = ^uint64(restartIfAllowed - 1)
-			t.StoreRegs()
-		} else {
-			t.Rewind()
-		}
-		return true
+// effects is what the supervisor keeps of a thread from one stop to the next, to do the work of the kernel.
+type effects struct {
+	// stoppedAt is the time of its last stop, and processorTime the virtual time that it has not spent waiting.
+	stoppedAt, processorTime int64
+	// entries are those that its last call may have changed.
+	entries []entry
+	// awaitsStatus is true during a call like stat.
+	awaitsStatus bool
+	// trapsCounter is true if PR_SET_TSC applies to the thread.
+	trapsCounter    bool
+	counterReadings int
+}
+
+// observeStop does what is due whenever a thread has run.
+func (s *supervisor) observeStop(t *thread) {
+	t.stoppedAt = s.now
+	s.chargeReadings()
+	t.spend(callCost)
+	s.touchEntries(t)
+	s.network.noticeClosings(s.now)
+	if t.process.taker == t {
+		t.process.chooseTaker()
 	}
-	s.hurryMonitor(t.process)
-	return false
+}
+
+func (t *thread) spend(span int64) {
+	t.processorTime += span
+	t.process.usedTime += span
 }

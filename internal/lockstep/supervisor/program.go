@@ -23,6 +23,10 @@ type program struct {
 	isGo bool
 	// mapsFUSE is true once the program has mapped a file that may be on FUSE.
 	mapsFUSE bool
+	// writesCode is true once the program has mapped a page for machine code of its own (see counter.go).
+	writesCode bool
+	// These are the actions that the program has set for SIGCHLD and SIGSEGV.
+	childAction, faultAction signalAction
 }
 
 type fileID struct {
@@ -71,10 +75,15 @@ func (s *supervisor) beginProgram(t *thread) {
 	}
 	p := t.process
 	s.timers = slices.DeleteFunc(s.timers, func(t *timer) bool { return t.process == p && t.kind == signalTimer })
+	t.clearedAtExit = 0
 	if err := s.prepareProgram(t); err != nil {
 		s.giveUp(err)
 	}
+	if p.family == nil && p.file != s.root.file {
+		p.family = &family{id: p.innerID}
+	}
 	s.assignHost(t)
+	s.wakeHeirsOfMutexes()
 	p.releaseVforkParent()
 	s.buryKilled() // the thread that has started a child may be gone
 }
@@ -138,21 +147,41 @@ func (s *supervisor) examine(path string) (fileID, patch.Program) {
 	stat := info.Sys().(*syscall.Stat_t)
 	id := fileID{stat.Dev, stat.Ino, stat.Size}
 	if _, isKnown := s.programs[id]; !isKnown {
-		s.programs[id] = patch.Read(file, patch.Targets{Counter: vdso.CounterAddress, SystemCall: vdso.SystemCallAddress})
+		s.programs[id] = s.readProgram(file, stat.Size)
 	}
 	return id, s.programs[id]
 }
 
-// mapLibrary edits the library of C++ when a process maps its code.
+// readProgram maps a file to examine it, which is faster than reading it.
+func (s *supervisor) readProgram(file *os.File, size int64) patch.Program {
+	contents, err := unix.Mmap(int(file.Fd()), 0, int(size), unix.PROT_READ, unix.MAP_PRIVATE)
+	if err != nil {
+		return patch.Program{}
+	}
+	defer func() { _ = unix.Munmap(contents) }() // it was mapped
+	return patch.Read(contents, patch.Targets{
+		Counter: vdso.CounterAddress, SystemCall: vdso.SystemCallAddress, IsOwn: s.root.file == fileID{},
+	})
+}
+
+// mapLibrary edits a library when a process maps its code. One on FUSE stays as it is, because the supervisor
+// cannot wait for the server.
 func (s *supervisor) mapLibrary(t *thread) bool {
 	length, fd, offset := t.Arg(1), t.Arg(4), t.Arg(5)
-	_, library := s.examine(t.Path(fmt.Sprint("fd/", int32(fd))))
+	mapped := inodeAt(t.process.descriptors, descriptorName(fd), 0)
+	if t.usesFUSE && mapped != inodeAt(unix.AT_FDCWD, t.process.nameOf(fd), 0) {
+		return true
+	}
+	_, library := s.examine(t.Path("fd/" + descriptorName(fd)))
+	if len(library.Edits) == 0 {
+		return true
+	}
 	if !s.finishCall(t) {
 		return false
 	}
 	for _, edit := range library.Edits {
 		if t.Result() > 0 && offset <= edit.Offset && edit.Offset < offset+length {
-			_ = t.Patch(uint64(t.Result())+edit.Offset-offset, edit.Code) // without it a run may only fail to repeat
+			_ = t.Patch(uint64(t.Result())+edit.Offset-offset, edit.Code) // the mapping is private, so it can be changed
 		}
 	}
 	return true

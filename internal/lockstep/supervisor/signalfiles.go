@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
+	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // signalFile is a signalfd. A real one is ready if the thread that polls it has a signal, so it would never be ready
@@ -17,6 +18,8 @@ type signalFile struct {
 	eventFile
 	mask    uint64
 	isReady bool
+	// hasNews is true if a signal has come since the file became ready, which is a new edge for epoll.
+	hasNews bool
 }
 
 // createSignalFile handles signalfd(2), which also changes the mask of an existing file.
@@ -73,49 +76,70 @@ func (t *thread) updateSignalFiles() {
 	for _, file := range p.signalFiles {
 		isReady := pending&file.mask != 0
 		t.wasSignaled = t.wasSignaled || isReady
-		if isReady == file.isReady {
+		if isReady == file.isReady && !(isReady && file.hasNews) {
 			continue
 		}
 		file.isReady = isReady
+		file.hasNews = false
 		own := p.copyDescriptor(int(file.descriptor))
 		if isReady {
-			_, _ = unix.Write(own, tracee.Bytes([]int64{1})) // the counter is 0
+			_, _ = unix.Write(own, tracee.Bytes([]int64{1})) // the counter cannot overflow
 		} else {
-			_, _ = unix.Read(own, make([]byte, 8)) // the counter is 1
+			_, _ = unix.Read(own, make([]byte, 8)) // the counter is not 0
 		}
 		closeDescriptor(own)
 	}
 }
 
-// signalInfo is siginfo_t. A timer has its ID and overruns in place of pid and uid, and a child its status in value.
-type signalInfo struct {
-	signal, errno, code, _ int32
-	pid, uid               uint32
-	value                  uint64
-	_                      [96]byte
+func (p *process) renewSignalFiles() {
+	for _, file := range p.signalFiles {
+		file.hasNews = true
+	}
 }
 
-// fromTimer is SI_TIMER, the code of a signal that a timer has sent.
-const fromTimer = -2
-
-// readSignal handles the read of a signalFile that is ready. It takes one signal with sigtimedwait(2).
-func (s *supervisor) readSignal(t *thread, file *signalFile) bool {
-	const recordSize, maskSize = 128, 8
-	if t.Call() != unix.SYS_READ {
-		return unsupported("readv or recv on a signalfd", "let it use read")(s, t)
+// readySignalFile returns the signalFile that a thread reads, if that has a signal. Otherwise it returns nil.
+func (t *thread) readySignalFile() *signalFile {
+	if !t.process.hasReadySignalFile() || t.Call() != unix.SYS_READ && t.Call() != unix.SYS_READV {
+		return nil
 	}
-	if t.Arg(2) < recordSize {
+	if file := t.process.signalFileOf(t.Arg(0)); file != nil && file.isReady {
+		return file
+	}
+	return nil
+}
+
+// readSignals handles the read of a signalFile that is ready. It takes the signals with sigtimedwait(2).
+func (s *supervisor) readSignals(t *thread, file *signalFile) bool {
+	const recordSize, maskSize = 128, 8
+	const maskAt, timeoutAt, infoAt = vdso.ScratchAddress, vdso.ScratchAddress + 8, vdso.ScratchAddress + 64
+	buffers := t.buffers()
+	room := sizeOf(buffers) / recordSize
+	if room == 0 {
 		return t.fail(unix.EINVAL)
 	}
-	buffer := t.Arg(1) // the kernel reads the mask from it, and then writes the signal to it
-	t.Store(buffer, file.mask)
-	if !s.substitute(t, unix.SYS_RT_SIGTIMEDWAIT, buffer, buffer, 0, maskSize) {
-		return false
+	t.Store(maskAt, file.mask)
+	t.Store(timeoutAt, unix.Timespec{})
+	var records []unix.SignalfdSiginfo
+	for int64(len(records)) < room {
+		signal, hasStopped := s.perform(t, unix.SYS_RT_SIGTIMEDWAIT, maskAt, infoAt, timeoutAt, maskSize)
+		if !hasStopped {
+			return false
+		}
+		if signal < 0 {
+			break
+		}
+		records = append(records, recordOf(s.completeSignal(t.process, t.Load[signalInfo](infoAt))))
 	}
-	if t.Result() < 0 {
-		return true
+	data := tracee.Bytes(records)
+	for _, b := range buffers {
+		part := data[:min(b.length, uint64(len(data)))]
+		t.Write(b.address, part)
+		data = data[len(part):]
 	}
-	info := t.Load[signalInfo](buffer)
+	return t.setResult(int64(len(records)) * recordSize)
+}
+
+func recordOf(info signalInfo) unix.SignalfdSiginfo {
 	record := unix.SignalfdSiginfo{Signo: uint32(info.signal), Errno: info.errno, Code: info.code}
 	if info.code == fromTimer {
 		record.Tid, record.Overrun = info.pid, info.uid
@@ -127,8 +151,5 @@ func (s *supervisor) readSignal(t *thread, file *signalFile) bool {
 	} else if unix.Signal(info.signal) == unix.SIGCHLD {
 		record.Status = int32(info.value)
 	}
-	t.Store(buffer, record)
-	t.Regs.Rax = recordSize
-	t.StoreRegs()
-	return true
+	return record
 }

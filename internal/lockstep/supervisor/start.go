@@ -33,6 +33,7 @@ func (s *supervisor) start() (finish func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	s.files = newFileTimes()
 	// A pipe would be full at times that depend on its reader.
 	fd, err := unix.MemfdCreate("output", unix.MFD_CLOEXEC)
 	if err != nil {
@@ -147,13 +148,17 @@ func (s *supervisor) startRoot(output *os.File) error {
 	if err := s.prepareProgram(t); err != nil {
 		return err
 	}
+	if function := t.File("wchan"); s.job.ServesFUSE && (function == "" || function == "0") {
+		return errors.New("with faults of the disk it must know where a thread sleeps, which this kernel does not show " +
+			"in /proc/PID/wchan: use Linux 5.16 or later, or leave those faults out")
+	}
 	return s.confine(t)
 }
 
-// confine makes the first process mount its own /proc, and install the filter that all others inherit.
+// confine makes the first process mount its own /proc, and install the filter that all others inherit. Unless the user
+// is root, it then gives up the capabilities that it needed for that.
 func (s *supervisor) confine(t *thread) error {
-	const scratchSize = 16 << 10 // below the stack pointer, where a new program has nothing yet
-	free := t.Regs.Rsp - scratchSize
+	free := uint64(vdso.ScratchAddress)
 	place := func(data []byte) uint64 {
 		address := free
 		t.Write(address, data)
@@ -165,12 +170,18 @@ func (s *supervisor) confine(t *thread) error {
 	if err := t.Inject(unix.SYS_MOUNT, kind, place([]byte("/proc\x00")), kind, flags, 0); err != nil {
 		return fmt.Errorf("it must mount /proc, which is not allowed here (%w)", err)
 	}
-	trapped := traps(s.job.ServesFUSE)
-	s.handlers = handlersOf(trapped)
-	filter := filterOf(trapped)
+	s.traps = byCall(traps(s.job.ServesFUSE))
+	filter := filterOf(s.traps)
 	program := place(tracee.Bytes([]uint64{uint64(len(filter)), place(tracee.Bytes(filter))}))
 	if err := t.Inject(unix.SYS_PRCTL, unix.PR_SET_SECCOMP, unix.SECCOMP_MODE_FILTER, program); err != nil {
 		return fmt.Errorf("it needs a seccomp filter, which is not allowed here (%w)", err)
+	}
+	if os.Geteuid() == 0 {
+		return nil
+	}
+	header := place(tracee.Bytes([]unix.CapUserHeader{{Version: unix.LINUX_CAPABILITY_VERSION_3}}))
+	if err := t.Inject(unix.SYS_CAPSET, header, place(tracee.Bytes(make([]unix.CapUserData, 2)))); err != nil {
+		return fmt.Errorf("drop the capabilities of the user namespace: %w", err)
 	}
 	return nil
 }

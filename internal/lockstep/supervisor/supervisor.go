@@ -46,8 +46,9 @@ const (
 
 type supervisor struct {
 	job           *job.Job
-	handlers      []handler // by the number of the system call
+	traps         map[uint64][]trap // by the number of the system call
 	segment       vdso.Segment
+	pageOwner     *thread // see [supervisor.chargeReadings]
 	programs      map[fileID]patch.Program
 	isInterrupted *atomic.Bool
 
@@ -70,6 +71,8 @@ type supervisor struct {
 	logs      []*hostLog
 	choices   int
 	network   network
+	files     fileTimes
+	refusals  refusals
 	inodes    map[string]string // see [procfs.Machine]
 
 	// These are reused by each choice.
@@ -140,7 +143,7 @@ func (s *supervisor) next(last *thread) *thread {
 
 // wakeTime returns when a thread can run, unless something wakes it earlier.
 func (s *supervisor) wakeTime(t *thread) int64 {
-	if t.state != stopped || t.process.isPaused || t.process.isDying {
+	if t.state != stopped || t.process.isPaused || t.process.isDying || s.yieldsToTaker(t) {
 		return never
 	}
 	return max(t.wakeAt, t.delayedUntil)
@@ -228,7 +231,7 @@ func (s *supervisor) run(t *thread) {
 		s.noticePolling(t)
 	}
 	t.endCall()
-	cost := s.fillPage(t.process)
+	cost := s.fillPage(t)
 	readings := readingsOf(t)
 	s.segment.Page.Readings = readings
 	status, hasStopped := s.proceed(t)
@@ -274,6 +277,7 @@ func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	}
 	t.preemptions = 0
 	s.record(t, status)
+	s.observeStop(t)
 	switch {
 	case !status.Stopped():
 		s.forget(t)
@@ -290,6 +294,7 @@ func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 		t.state = exiting
 		s.bury(t.process)
 	case tracee.AtCallBorder(status): // the call has used FUSE
+		s.endBlockedCall(t)
 	case t.owesStep && tracee.AfterStep(status), t.spin != nil && t.AtBreakpoint(status): // after it was blocked
 		t.owesStep = false
 	default:

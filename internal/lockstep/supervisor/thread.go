@@ -56,6 +56,7 @@ type thread struct {
 	isInterrupted bool
 	// owesStep is true if the thread has blocked during a single step, so that it stops with SIGTRAP when it wakes.
 	owesStep bool
+	effects
 	call
 }
 
@@ -69,14 +70,16 @@ type call struct {
 	deadline  deadline
 	// watched has the supervisor's copies of the descriptors for which the thread waits.
 	watched []unix.PollFd
+	// borrowed has the numbers of the same descriptors in the process.
+	borrowed []int32
 	// mayHaveSignal is true if a signal was sent since the handler has last looked for one.
 	mayHaveSignal bool
 	// awaitsChild is true if the end of any process wakes the thread.
 	awaitsChild bool
 	futex       futexWait
-	// unwritten is the rest of a large write, of which written bytes are done.
-	unwritten []byte
-	written   int64
+	// isAtEnd is true if the thread has stopped at the end of its call, because of [supervisor.perform].
+	isAtEnd bool
+	transfer
 }
 
 func (t *thread) wake() { t.wakeAt = 0 }
@@ -99,6 +102,7 @@ func (t *thread) borrow(fd uint64, events int16) int {
 	own := t.process.copyDescriptor(int(int32(fd)))
 	if own >= 0 {
 		t.watched = append(t.watched, unix.PollFd{Fd: int32(own), Events: events})
+		t.borrowed = append(t.borrowed, int32(fd))
 	}
 	return own
 }
@@ -109,11 +113,12 @@ func (t *thread) giveBack() {
 		closeDescriptor(int(fd.Fd))
 	}
 	t.watched = t.watched[:0]
+	t.borrowed = t.borrowed[:0]
 }
 
 func (t *thread) endCall() {
 	t.giveBack()
-	t.call = call{watched: t.watched}
+	t.call = call{watched: t.watched, borrowed: t.borrowed}
 }
 
 func closeDescriptor(fd int) { _, _, _ = unix.RawSyscall(unix.SYS_CLOSE, uintptr(fd), 0, 0) }

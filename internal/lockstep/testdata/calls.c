@@ -232,7 +232,7 @@ static void submit(int operation) {
   struct iocb request = {.aio_lio_opcode = operation, .aio_fildes = creat("file", 0600), .aio_buf = (long)"abc",
                          .aio_nbytes = 3};
   syscall(SYS_io_submit, context, 1, &(struct iocb *){&request});
-  struct io_event event;
+  struct io_event event = {0};
   for (int i = 0; i < 2; i++) {
     long count = syscall(SYS_io_getevents, context, 1, 1, &event, &(struct timespec){2, 0});
     printf("%ld %lld %lld\n", count, event.res, ms());
@@ -286,7 +286,7 @@ static void signal_file(void) {
   printf("earlier %d %d\n", size, read(file, &info, sizeof info) == -1 && errno == EAGAIN);
 }
 
-// The timers of TCP run in real time, so a program must not be able to shorten them.
+// The timers of TCP run in real time, so the kernel does not get these options. A program still reads them back.
 static void keepalive(void) {
   int fd = socket(AF_INET, SOCK_STREAM, 0);
   for (int i = 0; i < 2; i++) {
@@ -296,8 +296,6 @@ static void keepalive(void) {
     printf("%d %d\n", result, value);
   }
 }
-
-static void uring(void) { syscall(SYS_io_uring_setup, 1, NULL); }
 
 static void fifo(void) {
   mkfifo("fifo", 0600);
@@ -310,7 +308,7 @@ int main(int count, char **arguments) {
     void (*run)(void);
   } all[] = {{"threads", threads}, {"randomness", randomness}, {"hour", hour},     {"timeouts", timeouts},
              {"signals", signals}, {"large", large},           {"locks", locks},   {"exec", exec_in_thread},
-             {"clocks", clocks},   {"lag", lag},               {"delays", delays}, {"uring", uring},
+             {"clocks", clocks},   {"lag", lag},               {"delays", delays},
              {"fifo", fifo},       {"aio", submit_write}, {"aio-fsync", submit_fsync},
              {"listeners", listeners}, {"mapped", mapped}, {"signalfd", signal_file}, {"keepalive", keepalive}};
   setvbuf(stdout, NULL, _IOLBF, 0);

@@ -40,6 +40,12 @@ func (t *Thread) Call() uint64 { return t.Regs.Orig_rax }
 // Arg returns an argument of that system call, counted from 0.
 func (t *Thread) Arg(i int) uint64 { return *t.arg(i) }
 
+// Args returns all arguments.
+func (t *Thread) Args() [6]uint64 {
+	r := &t.Regs
+	return [...]uint64{r.Rdi, r.Rsi, r.Rdx, r.R10, r.R8, r.R9}
+}
+
 // SetArg changes an argument in Regs.
 func (t *Thread) SetArg(i int, value uint64) { *t.arg(i) = value }
 
@@ -57,6 +63,9 @@ func (t *Thread) Skip(result int64) {
 	t.Regs.Rax = uint64(result)
 	t.StoreRegs()
 }
+
+// WasSkipped reports whether [Thread.Skip] has been called for the present call.
+func (t *Thread) WasSkipped() bool { return t.Regs.Orig_rax == ^uint64(0) }
 
 // Rewind makes the thread repeat the system call that it is leaving.
 func (t *Thread) Rewind() {
@@ -83,6 +92,27 @@ func (t *Thread) SignalCode() (code int32, isStopped bool) {
 	var info unix.Siginfo
 	isStopped = t.ptrace(unix.PTRACE_GETSIGINFO, 0, unsafe.Pointer(&info))
 	return info.Code, isStopped
+}
+
+// LoadSignal reads the siginfo_t of the signal at which the thread has stopped.
+func (t *Thread) LoadSignal(info []byte) {
+	t.ptrace(unix.PTRACE_GETSIGINFO, 0, unsafe.Pointer(&info[0]))
+}
+
+// StoreSignal replaces the siginfo_t of that signal.
+func (t *Thread) StoreSignal(info []byte) {
+	t.ptrace(unix.PTRACE_SETSIGINFO, 0, unsafe.Pointer(&info[0]))
+}
+
+// Mask returns the signals that the thread masks.
+func (t *Thread) Mask() (mask uint64) {
+	t.ptrace(unix.PTRACE_GETSIGMASK, unsafe.Sizeof(mask), unsafe.Pointer(&mask))
+	return mask
+}
+
+// SetMask replaces the signals that the thread masks.
+func (t *Thread) SetMask(mask uint64) {
+	t.ptrace(unix.PTRACE_SETSIGMASK, unsafe.Sizeof(mask), unsafe.Pointer(&mask))
 }
 
 // WasKilled reports whether SIGKILL has hit a thread that was stopped. It is then on its way to the stop at its exit,
@@ -120,38 +150,59 @@ func AtCallBorder(status unix.WaitStatus) bool { return status.StopSignal() == u
 
 var syscallInstruction = []byte{0x0f, 0x05}
 
-// Inject makes a system call in a thread that has just executed a program, and leaves the thread as it was.
+// Inject makes a system call in a thread that is not entering one, and leaves the thread as it was.
 func (t *Thread) Inject(call uint64, args ...uint64) error {
 	t.LoadRegs()
-	saved := t.Regs
-	code := t.Load[[2]byte](saved.Rip)
-	var mask uint64
-	all := ^uint64(0)
-	t.ptrace(unix.PTRACE_GETSIGMASK, unsafe.Sizeof(mask), unsafe.Pointer(&mask))
-	t.ptrace(unix.PTRACE_SETSIGMASK, unsafe.Sizeof(all), unsafe.Pointer(&all))
-	if err := t.Patch(saved.Rip, syscallInstruction); err != nil {
+	address := t.Regs.Rip
+	code := t.Load[[2]byte](address)
+	if err := t.Patch(address, syscallInstruction); err != nil {
 		return err
 	}
+	result, err := t.callAt(address, call, args)
+	if err != nil {
+		return err
+	}
+	if err := t.Patch(address, code[:]); err != nil {
+		return err
+	}
+	if result < 0 {
+		return unix.Errno(-result)
+	}
+	return nil
+}
+
+// CallAgain makes a further system call in a thread that is leaving one, and leaves the thread as it was. The call must
+// not block.
+func (t *Thread) CallAgain(call uint64, args ...uint64) (result int64, err error) {
+	return t.callAt(t.Regs.Rip-uint64(len(syscallInstruction)), call, args)
+}
+
+// callAt makes a system call with the instruction at an address, during which the thread takes no signal.
+func (t *Thread) callAt(address, call uint64, args []uint64) (result int64, err error) {
+	saved := t.Regs
+	mask := t.Mask()
+	t.SetMask(^uint64(0))
+	t.Regs.Rip = address
 	t.Regs.Rax = call
 	for i, arg := range args {
 		t.SetArg(i, arg)
 	}
 	t.StoreRegs()
-	for range 2 { // to the entry of the call, and to its exit
+	for borders := 0; borders < 2; { // to the entry of the call, and to its exit
 		t.Resume(unix.PTRACE_SYSCALL, 0)
-		if status := t.Await(); !AtCallBorder(status) {
-			return fmt.Errorf("the thread has stopped with the status %#x", status)
+		status := t.Await()
+		if AtCallBorder(status) {
+			borders++
+		} else if Event(status) != unix.PTRACE_EVENT_SECCOMP {
+			return 0, fmt.Errorf("the thread has stopped with the status %#x", status)
 		}
 	}
 	t.LoadRegs()
-	result := t.Result()
+	result = t.Result()
 	t.Regs = saved
 	t.StoreRegs()
-	t.ptrace(unix.PTRACE_SETSIGMASK, unsafe.Sizeof(mask), unsafe.Pointer(&mask))
-	if result < 0 {
-		return unix.Errno(-result)
-	}
-	return t.Patch(saved.Rip, code[:])
+	t.SetMask(mask)
+	return result, nil
 }
 
 // Patch writes to memory that the thread itself may only execute.

@@ -31,12 +31,19 @@ const (
 	CounterAddress = Address + pageOffset + uint64(unsafe.Offsetof(Page{}.Monotonic))
 	// WallClocks has a bit for the ID of each clock that shows the date.
 	WallClocks = 1<<unix.CLOCK_REALTIME | 1<<unix.CLOCK_REALTIME_COARSE | 1<<unix.CLOCK_REALTIME_ALARM | 1<<unix.CLOCK_TAI
+	// UnusedClock is the only ID up to CLOCK_TAI that no clock has.
+	UnusedClock = 10
+	// ScratchAddress is the address of ScratchSize bytes in each process, for the arguments of the calls that the
+	// supervisor lets it make.
+	ScratchAddress = Address + scratchOffset
+	ScratchSize    = 0x5000
 
-	// The segment has the copy of the vDSO, the new functions, and the page.
+	// The segment has the copy of the vDSO, the new functions, the page, and the scratch memory.
 	codeOffset       = 0x8000
 	systemCallOffset = 0x8800
 	pageOffset       = 0x9000
-	segmentSize      = 0xa000
+	scratchOffset    = 0xa000
+	segmentSize      = scratchOffset + ScratchSize
 )
 
 // Page is the state of the clocks of the running thread, in nanoseconds. The machine code depends on its layout.
@@ -47,6 +54,8 @@ type Page struct {
 	Monotonic, Wall int64
 	// Each reading adds these steps to the clocks.
 	MonotonicStep, WallStep int64
+	// The processor times of the process and of the thread are Monotonic plus these offsets.
+	ProcessOffset, ThreadOffset int64
 }
 
 // Segment is shared memory of System V, which a process can map with a single call and without a descriptor.
@@ -119,12 +128,17 @@ func functions() map[string][]byte {
 	returnZero := []byte{0x31, 0xc0, 0xc3}
 	return map[string][]byte{
 		"clock_gettime": slices.Concat(
+			[]byte{0x83, 0xff, UnusedClock, 0x74, 5},    // cmp edi, UnusedClock; je to the system call
 			[]byte{0x83, 0xff, unix.CLOCK_TAI, 0x76, 8}, // cmp edi, CLOCK_TAI; jbe over the system call
 			systemCall(unix.SYS_CLOCK_GETTIME),
 			readWall(unix.SYS_CLOCK_GETTIME),
-			withNumber(WallClocks, 0xb9),      // mov ecx, WallClocks
-			[]byte{0x0f, 0xa3, 0xf9, 0x72, 4}, // bt ecx, edi; jc over the next
-			[]byte{0x49, 0x8b, 0x40, 8},       // mov rax, Monotonic
+			withNumber(WallClocks, 0xb9),                               // mov ecx, WallClocks
+			[]byte{0x0f, 0xa3, 0xf9, 0x72, 4},                          // bt ecx, edi; jc over the next
+			[]byte{0x49, 0x8b, 0x40, 8},                                // mov rax, Monotonic
+			[]byte{0x83, 0xff, unix.CLOCK_PROCESS_CPUTIME_ID, 0x75, 4}, // cmp edi, that clock; jne over the next
+			[]byte{0x49, 0x03, 0x40, 40},                               // add rax, ProcessOffset
+			[]byte{0x83, 0xff, unix.CLOCK_THREAD_CPUTIME_ID, 0x75, 4},  // cmp edi, that clock; jne over the next
+			[]byte{0x49, 0x03, 0x40, 48},                               // add rax, ThreadOffset
 			divide(1e9),
 			[]byte{0x48, 0x89, 0x06, 0x48, 0x89, 0x56, 8}, // mov [rsi], rax; mov [rsi+8], rdx
 			returnZero),

@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
@@ -250,6 +251,7 @@ func (s *supervisor) reap(p *process, l *life) {
 	case result.KeeperLost:
 		s.lost(Lost{What: "the keeper of " + spec.Name, Why: "it was killed"})
 	case !explained:
+		s.reportRefusal(spec.Name, l.First.Pid)
 		exit := Exited{Process: spec.Name, Pid: l.First.Pid, Status: l.describe(), Tail: tail(spec.Log, l.logFrom), Code: -1}
 		if result.Status != nil && result.Status.Signaled() {
 			exit.Signal = signalName(result.Status.Signal())
@@ -258,6 +260,17 @@ func (s *supervisor) reap(p *process, l *life) {
 		}
 		s.exited(exit)
 	}
+}
+
+// reportRefusal reports a process as lost if the supervisor of virtual time may have caused its exit.
+func (s *supervisor) reportRefusal(name string, pid int) {
+	call, ago := guest.RefusalOf(pid)
+	if call == "" {
+		return
+	}
+	s.lost(Lost{What: "the process " + name, Ago: ago, Why: "it has exited after its call of " + call +
+		" had failed, which the supervisor of virtual time does not support: let it do without that call, or test it " +
+		"with real processes"})
 }
 
 // explained reports whether a Signal caused the end. If the process exited just before a SIGKILL, its status shows
