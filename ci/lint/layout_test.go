@@ -97,6 +97,7 @@ var mayImport = map[string][]string{
 	"ci/internal/measure":      {"commands/suite", "harness", "reports", "results"},
 	"ci/power":                 {"ci/internal/measure", "plans", "ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "run/plankey", "results"},
 	"ci/soak":                  {"plans", "harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
+	"ci/suites":                {"lockstep"},
 	"ci/habits":                {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "commands/suite", "results"},
