@@ -212,3 +212,22 @@ func TestANodeThatHangsIsNamedAndKeepsItsLog(t *testing.T) {
 		t.Errorf("the failures are %+v, and the log is %q", failures, log)
 	}
 }
+
+func TestASupervisedNodeThatRestoresItsStateFromTheRealMachineIsNotValid(t *testing.T) {
+	for reads, want := range map[string]Status{"": StatusValid, "yes": StatusUnknown} {
+		plan := supervisedStore(t, t.TempDir())
+		// The supervisor gives the nodes a /tmp of their own.
+		journal, err := os.CreateTemp("/var/tmp", "capsize-journal-")
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = errors.Join(journal.Close(), os.Remove(journal.Name())) })
+		plan.NodeEnv = []string{"JOURNAL=" + journal.Name(), "READS_JOURNAL=" + reads}
+		plan.TimeLimit = time.Second
+		plan.MinOK = 1
+		j := runSteps(t, plan, "{at: 100ms, duration: 50ms, fault: power-failure, target: n1}").Judgement
+		if j.Status != want || want == StatusUnknown && !strings.Contains(fmt.Sprint(j.Headline, j.Notes), journal.Name()) {
+			t.Errorf("reading %q, the status is %s, want %s: %s", reads, j.Status, want, j.Headline)
+		}
+	}
+}

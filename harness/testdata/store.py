@@ -27,6 +27,9 @@ class Handler(BaseHTTPRequestHandler):
             file.flush()
             os.fsync(file.fileno())
         os.rename(temporary, "data" + self.path)
+        if "JOURNAL" in os.environ:
+            with open(os.environ["JOURNAL"], "a") as journal:
+                print(self.path, file=journal)
         self.answer(200)
 
     def log_message(self, *_: object) -> None:
@@ -38,5 +41,7 @@ if os.environ.get("HANGS"):
     rounds = 0
     while True:
         rounds += 1
+if os.environ.get("READS_JOURNAL"):
+    Path(os.environ["JOURNAL"]).read_text()
 host, port = sys.argv[1].rsplit(":", 1)
 ThreadingHTTPServer((host, int(port)), Handler).serve_forever()

@@ -25,6 +25,7 @@ const (
 	AskIfPrivate
 	FollowLogAt
 	GetRefusal
+	FindState
 )
 
 // IsSupervised reports whether this process runs under a supervisor.

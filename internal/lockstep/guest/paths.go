@@ -56,6 +56,17 @@ func IsShared(path string) bool {
 	return err != nil
 }
 
+// SharedState returns the files at or below a shared path that may have the state of a node, because a supervised
+// process has changed them, and they contain the key that every test writes first. The supervisor looks for them, so
+// that no other file affects this process.
+func SharedState(path string) []string {
+	list, err := requestAbout(FindState, 0, path)
+	if err != nil {
+		return nil
+	}
+	return strings.Split(list, "\n")
+}
+
 // FollowLog tells the supervisor, if there is one, that this process appends all that it reads from a pipe to a log.
 func FollowLog(pipe *os.File, log string) {
 	if !IsSupervised() {

@@ -358,7 +358,7 @@ func (s *supervisor) answerGuest(t *thread) bool {
 		return t.answer(0)
 	case guest.UseNetwork:
 		return s.useNetwork(t, address, number)
-	case guest.FindProgram, guest.AskIfPrivate, guest.FollowLogAt:
+	case guest.FindProgram, guest.AskIfPrivate, guest.FollowLogAt, guest.FindState:
 		return s.answerAboutPath(t, kind, number, address)
 	case guest.GetRefusal:
 		return s.tellRefusal(t, int(number), address)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
+	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
 // This file looks at the directories of the machine in place of the first program, whose threads would otherwise run in
@@ -50,6 +51,12 @@ func (s *supervisor) answerAboutPath(t *thread, kind uint64, number int64, addre
 			return t.fail(unix.ENOENT)
 		}
 		t.Write(address, append([]byte(found), 0))
+	case guest.FindState:
+		found := s.findState(path)
+		if len(found) == 0 {
+			return t.fail(unix.ENOENT)
+		}
+		t.Write(address, append([]byte(strings.Join(found, "\n")), 0))
 	}
 	return t.answer(0)
 }
@@ -69,6 +76,24 @@ func (s *supervisor) findProgram(name string) string {
 		}
 	}
 	return ""
+}
+
+// findState implements [guest.SharedState]. It returns as many files as fit into a [guest.Path].
+func (s *supervisor) findState(place string) (found []string) {
+	place, err := filepath.EvalSymlinks(place)
+	if err != nil {
+		return nil
+	}
+	room := len(guest.Path{})
+	isSkipped := func(dir string) bool { return dir == "/proc" || dir == "/sys" || isInPrivateMemory(dir) }
+	keyscan.VisitFiles(place, isSkipped, func(path string) {
+		_, isChanged := s.files.stamps[inodeAt(unix.AT_FDCWD, path, 0)]
+		if isChanged && len(path) < room && keyscan.FileHasReadyKey(path) {
+			found = append(found, path)
+			room -= len(path) + 1
+		}
+	})
+	return found
 }
 
 // isInPrivateMemory reports whether a file is, or would be created, on one of the file systems that end with the run.

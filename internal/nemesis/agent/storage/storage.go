@@ -6,7 +6,6 @@ package storage
 
 import (
 	"cmp"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -24,10 +23,9 @@ import (
 )
 
 const (
-	maxEntries  = 50_000   // that a search visits below one directory
-	maxFiles    = 256      // outside of the data that are remembered
-	maxListed   = 5        // in a report
-	maxKeyBytes = 16 << 20 // at the beginning of a file, in which the key is looked for
+	maxFiles  = 256 // outside of the data that are remembered
+	maxListed = 5   // in a report
+
 )
 
 // Report is where a process has written.
@@ -93,7 +91,8 @@ func placesOf(root string, spec clusters.Process) []string {
 	}
 	for _, word := range slices.Concat(spec.Argv, spec.Env) {
 		for _, match := range absolutePath.FindAllStringSubmatch(word, -1) {
-			if guest.IsShared(match[1]) {
+			if guest.IsShared(match[1]) { // only the supervisor may resolve it
+				places = append(places, match[1])
 				continue
 			}
 			// A directory above the node's may have the files of other nodes.
@@ -128,7 +127,7 @@ func (t *Tracker) measure() {
 		if info, err := entry.Info(); err == nil {
 			size += info.Size() + int64(len(entry.Name()))
 		}
-		t.used = size >= keyscan.MinStateBytes || keyscan.HasReadyKey([]byte(entry.Name())) || hasReadyKey(path)
+		t.used = size >= keyscan.MinStateBytes || keyscan.HasReadyKey([]byte(entry.Name())) || keyscan.FileHasReadyKey(path)
 		return nil
 	})
 }
@@ -140,7 +139,7 @@ func (t *Tracker) Restarting() {
 	t.search()
 	t.reads.forget()
 	for path := range t.written {
-		if hasReadyKey(path) {
+		if guest.IsShared(path) || keyscan.FileHasReadyKey(path) { // the supervisor has found the key in a shared file
 			t.reads.add(path)
 		}
 	}
@@ -183,27 +182,17 @@ func (t *Tracker) search() {
 	}
 	t.searched = true
 	for _, place := range t.places {
-		visited := 0
-		_ = filepath.WalkDir(place, func(path string, entry fs.DirEntry, err error) error { // what is unreadable is skipped
-			visited++
-			switch {
-			case visited > maxEntries:
-				return fs.SkipAll
-			case err != nil:
-			case entry.IsDir() && t.ignores(path):
-				return fs.SkipDir
-			case entry.Type().IsRegular():
-				t.note(path)
-			}
-			return nil
-		})
+		if guest.IsShared(place) {
+			t.note(place)
+		} else {
+			keyscan.VisitFiles(place, t.ignores, t.note)
+		}
 	}
 }
 
-// ignores reports whether a file is not examined. Under a supervisor that includes the files of the real machine,
-// because to read them would make the history depend on their contents.
+// ignores reports whether a file is not examined.
 func (t *Tracker) ignores(path string) bool {
-	return isBelow(path, t.data) || isBelow(path, "/proc") || isBelow(path, "/sys") || guest.IsShared(path) ||
+	return isBelow(path, t.data) || isBelow(path, "/proc") || isBelow(path, "/sys") ||
 		slices.ContainsFunc(t.own, func(file string) bool { return strings.HasPrefix(path, file) })
 }
 
@@ -212,18 +201,14 @@ func (t *Tracker) note(path string) {
 	if !filepath.IsAbs(path) || t.ignores(path) || len(t.written) >= maxFiles {
 		return
 	}
+	if guest.IsShared(path) { // to look at the files of the real machine would make a supervised history depend on them
+		for _, file := range guest.SharedState(path) {
+			t.written[file] = 0
+		}
+		return
+	}
 	info, err := os.Lstat(path)
 	if err == nil && info.Mode().IsRegular() && info.ModTime().After(t.since) {
 		t.written[path] = info.Size()
 	}
-}
-
-func hasReadyKey(path string) bool {
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = file.Close() }()                         // it was only read
-	content, _ := io.ReadAll(io.LimitReader(file, maxKeyBytes)) // a part is searched too
-	return keyscan.HasReadyKey(content)
 }
