@@ -63,6 +63,11 @@ func (t *thread) interruptByPause() {
 	if !t.hasWaited || t.deadline.clock == machineClock { // it does not sleep in the call
 		return
 	}
+	// Go's runtime repeats this call itself, so no program sees the error. But with a single processor the error fixes
+	// the order of the goroutines after the pause, which has hidden the stale reads of a deposed leader.
+	if t.process.isGo && t.Call() == unix.SYS_EPOLL_PWAIT {
+		return
+	}
 	switch t.Call() {
 	case unix.SYS_EPOLL_WAIT, unix.SYS_EPOLL_PWAIT, unix.SYS_EPOLL_PWAIT2, unix.SYS_RT_SIGTIMEDWAIT, unix.SYS_IO_GETEVENTS:
 	default:
