@@ -89,7 +89,7 @@ func TestAnInterruptionKeepsTheSmallestTest(t *testing.T) {
 	plan, dir := simulated(t, "local-reads")
 	ctx, cancel := context.WithCancel(t.Context())
 	result, err := Run(ctx, harness.Runner{IsStandalone: true}, dir, Options{Confidence: 0.9, Runs: plan.Runs}, atFirst(cancel))
-	if err != nil || result.Command == "" || len(result.After.Steps) != 1 {
+	if err != nil || result.Command == "" || result.After.TimeLimit >= result.Before.TimeLimit {
 		t.Errorf("%+v, %v", result, err)
 	}
 }
