@@ -21,7 +21,7 @@ var notSet = map[string]bool{
 	"internal/checkers/invariants.Options.LivenessBound": true,
 	// Released. The checker itself sets Maintenance, which can have several actions.
 	"nemesis.Config.Maintain": true,
-	// The simulations of the reference node have one clock for all nodes.
+	// Only the stored runs of the former simulator have one clock for all nodes.
 	"internal/checkers/invariants.Options.OneClock": true,
 	// Tests compare the core with etcd-raft, which has these options.
 	"raftnode/raft.Config.Applied":                     true,

@@ -246,7 +246,7 @@ func (f Failure) Found() string {
 	if f.Rule != "" {
 		found += ", with the script " + f.Rule
 	}
-	if f.After == 0 { // seeds of reference nodes have no times
+	if f.After == 0 { // The former simulator of the reference node has stored no times.
 		return found
 	}
 	return "after " + words.Duration(f.After) + ", " + found

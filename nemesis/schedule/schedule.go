@@ -64,11 +64,11 @@ type Step struct {
 	Until  *Trigger          `yaml:"until,omitempty"`
 	Delay  time.Duration     `yaml:"delay,omitempty"` // from the event of When to the injection
 	// AfterRecovery postpones this step and all later ones until the earlier steps have ended, and every node serves and
-	// has caught up. Simulations of libraries and of reference nodes keep to At.
+	// has caught up. A simulation inside go test keeps to At.
 	AfterRecovery bool `yaml:"after-recovery,omitempty"`
 	// DuringStart lets At count from the first start of the nodes. The clients and the other steps begin only when all
-	// such steps are healed and the cluster has formed. In simulations of libraries and of reference nodes they begin
-	// with the nodes in any case.
+	// such steps are healed and the cluster has formed. In a simulation inside go test they begin with the nodes in
+	// any case.
 	DuringStart bool `yaml:"during-start,omitempty"`
 	// Entry is set for random steps alone: the entry of [RandomSteps].From for which the step was chosen, or all
 	// entries in a swarm. A random step may be skipped because of other active faults, a step that a person wrote may

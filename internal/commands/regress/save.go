@@ -62,7 +62,7 @@ func titleOfFailure(run harness.Directory) (string, error) {
 	case facts.Command != "":
 		return "", harness.InvalidValue("--save", run, "a run of the checker; this one is repeated by "+facts.Command)
 	case facts.Virtual && facts.Program == nil:
-		return "", harness.InvalidValue("--save", run, "a run of your system, not a simulation of the reference node")
+		return "", harness.InvalidValue("--save", run, "a run that this release can repeat, so simulate again")
 	}
 	return judgement.Title, nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -34,7 +33,7 @@ func (c *Callers) Call(
 	ctx context.Context, op workloads.Op, timeout time.Duration, sending func(),
 ) (histories.Operation, error) {
 	one := c.take(op.Node)
-	client := limitedClient{Client: one.client, clock: c.loop.Clock, ctx: ctx, timeout: timeout, sending: sending}
+	client := limitedClient{Client: one.client, ctx: ctx, timeout: timeout, sending: sending}
 	done, err := one.performWhenReady(ctx, client, op)
 	if err == nil && c.loop.Completed != nil {
 		c.loop.Completed(done)
@@ -85,14 +84,13 @@ func (c *Callers) Close(nodes ...string) {
 // limitedClient gives an operation the deadline of its call instead of that of the loop.
 type limitedClient struct {
 	Client
-	clock   clock.Clock
 	ctx     context.Context
 	timeout time.Duration
 	sending func()
 }
 
 func (c limitedClient) Perform(_ context.Context, op workloads.Op) Answer {
-	ctx, cancel := c.clock.WithTimeout(c.ctx, c.timeout)
+	ctx, cancel := context.WithTimeout(c.ctx, c.timeout)
 	defer cancel()
 	c.sending()
 	return c.Client.Perform(ctx, op)

@@ -1,5 +1,5 @@
 // Package clientloop drives the clients of a workload and records their operations. The kinds of run differ in
-// their [Client], which delivers an operation, and in their [clock.Clock].
+// their [Client], which delivers an operation.
 //
 // An invocation is recorded before the request is sent, and its completion after the answer was read. After an
 // indeterminate operation a thread continues as a new process with a new client, because the operation may still be in

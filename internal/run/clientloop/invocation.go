@@ -44,7 +44,7 @@ func (i *invocation) send(ctx context.Context, client Client, timeout time.Durat
 	if i.loop.RemovesDuplicates && i.op.F != "read" {
 		ctx = requestid.With(ctx, &i.id)
 	}
-	ctx, cancel := i.loop.Clock.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	answer := client.Perform(ctx, i.op)
 	outcome := histories.Outcome(answer.Err)

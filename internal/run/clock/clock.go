@@ -1,6 +1,4 @@
-// Package clock lets one piece of code wait and run concurrently in every kind of time.
-//
-// Real runs and the bubbles of testing/synctest use [Goroutines].
+// Package clock tells the time of a run, waits for concurrent work, and measures how late the machine is.
 package clock
 
 import (
@@ -8,24 +6,16 @@ import (
 	"math"
 	"time"
 
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 )
 
-// Clock is the time of a run, and the concurrency that goes with it.
+// Clock is the time of a run. Every run uses [Goroutines], and tests also use clocks that are late.
 type Clock interface {
 	// Now returns the time since an origin that the clock has chosen.
 	Now() time.Duration
 	// NewWaiter returns a function that waits once: until a time, until ctx ends, or until wake is called. wake does not
 	// block, and may be called once, before or after the wait.
 	NewWaiter() (wake func(), wait func(ctx context.Context, until time.Duration))
-	// Go calls f concurrently.
-	Go(f func())
-
-	// WithCancel, WithTimeout and WithGrace are [context.WithCancel], [context.WithTimeout] and [clusters.WithGrace].
-	WithCancel(parent context.Context) (context.Context, context.CancelFunc)
-	WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc)
-	WithGrace(parent context.Context, grace, timeout time.Duration) (context.Context, context.CancelFunc)
 }
 
 // Never is a time that no clock reaches.
@@ -68,24 +58,4 @@ func (c Goroutines) NewWaiter() (wake func(), wait func(ctx context.Context, unt
 		case <-timer.C:
 		}
 	}
-}
-
-// Go implements [Clock].
-func (Goroutines) Go(f func()) { go f() }
-
-// WithCancel implements [Clock].
-func (Goroutines) WithCancel(parent context.Context) (context.Context, context.CancelFunc) {
-	return context.WithCancel(parent)
-}
-
-// WithTimeout implements [Clock].
-func (Goroutines) WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(parent, timeout)
-}
-
-// WithGrace implements [Clock].
-func (Goroutines) WithGrace(
-	parent context.Context, grace, timeout time.Duration,
-) (context.Context, context.CancelFunc) {
-	return clusters.WithGrace(parent, grace, timeout)
 }

@@ -23,7 +23,7 @@ type Group struct {
 // NewGroup returns an empty group. The context of its functions ends with ctx, at the first error, or at [Group.Stop].
 func NewGroup(ctx context.Context, c Clock) *Group {
 	g := &Group{clock: c}
-	g.ctx, g.cancel = c.WithCancel(ctx)
+	g.ctx, g.cancel = context.WithCancel(ctx)
 	return g
 }
 
@@ -39,7 +39,7 @@ func (g *Group) Go(f func(context.Context) error) {
 	g.mu.Lock()
 	g.running++
 	g.mu.Unlock()
-	g.clock.Go(func() { g.returned(f(g.ctx)) })
+	go func() { g.returned(f(g.ctx)) }()
 }
 
 // Do is like [Group.Go] for a function that cannot fail.
@@ -87,7 +87,7 @@ func (g *Group) Await(ctx context.Context) (returned bool, err error) {
 
 // AwaitWithin is like [Group.Await] with a timeout, for functions whose errors do not matter.
 func (g *Group) AwaitWithin(ctx context.Context, timeout time.Duration) {
-	ctx, cancel := g.clock.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	_, _ = g.Await(ctx)
 }

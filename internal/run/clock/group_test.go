@@ -31,7 +31,7 @@ func TestAFunctionThatIgnoresItsContextCanBeAbandoned(t *testing.T) {
 			time.Sleep(time.Hour)
 			return nil
 		})
-		short, cancel := c.WithTimeout(t.Context(), time.Second)
+		short, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if returned, _ := g.Await(short); returned || c.Now() != time.Second {
 			t.Errorf("returned: %t after %s", returned, c.Now())
@@ -40,23 +40,4 @@ func TestAFunctionThatIgnoresItsContextCanBeAbandoned(t *testing.T) {
 			t.Errorf("returned: %t after %s", returned, c.Now())
 		}
 	})
-}
-
-// endedClock is that of a simulation which ends its waiting threads.
-type endedClock struct{ Goroutines }
-
-func (endedClock) Go(func()) {}
-
-func (endedClock) NewWaiter() (wake func(), wait func(context.Context, time.Duration)) {
-	return func() {}, func(context.Context, time.Duration) { panic("ended") }
-}
-
-func TestASimulationCanEndAThreadThatAwaitsAGroup(t *testing.T) {
-	g := Start(t.Context(), endedClock{}, nil)
-	defer func() {
-		if got := recover(); got != "ended" || !g.mu.TryLock() {
-			t.Errorf("the panic is %v, or the group remains locked", got)
-		}
-	}()
-	_, _ = g.Await(t.Context())
 }

@@ -155,7 +155,7 @@ func (s *Session) NeedAllToVote(ctx context.Context, omission string) bool {
 // awaitLists waits until each node that is present lists the wanted members outside of a joint configuration. It
 // reports whether that happened in time.
 func (s *Session) awaitLists(ctx context.Context, isWanted func([]clusters.Member) bool) bool {
-	ctx, cancel := s.Clock.WithTimeout(ctx, s.Patience())
+	ctx, cancel := context.WithTimeout(ctx, s.Patience())
 	defer cancel()
 	for _, node := range s.Present() {
 		for {

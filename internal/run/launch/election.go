@@ -172,7 +172,7 @@ func (s *Starter) watchElection(ctx context.Context, nodes []string) []watchedNo
 		}
 		return ctx.Err()
 	}
-	ctx, cancel := s.Clock.WithTimeout(ctx, electionWatch+s.Statuses.Timeout+probe.ReturnLimit)
+	ctx, cancel := context.WithTimeout(ctx, electionWatch+s.Statuses.Timeout+probe.ReturnLimit)
 	defer cancel()
 	polls := clock.Start(ctx, s.Clock, func(ctx context.Context) error { return clock.Each(ctx, s.Clock, nodes, watch) })
 	returned, err := polls.Await(ctx)

@@ -160,7 +160,7 @@ func (e *EarlyExits) Add(status, cause string) (isFirst bool) {
 // exited in the same way. The setup has failed then, whatever the words of the exit are, because a bug that lets no
 // node start would not have survived its author's first try.
 func (e *EarlyExits) AwaitAlike(ctx context.Context, c clock.Clock) bool {
-	ctx, cancel := c.WithTimeout(ctx, otherExitsLimit)
+	ctx, cancel := context.WithTimeout(ctx, otherExitsLimit)
 	defer cancel()
 	for {
 		complete, alike := e.compare()

@@ -155,9 +155,9 @@ func (s *Starter) awaitStart(
 ) error {
 	ctx, cancel := s.Timeouts.WithLimit(starting, s.Limit)
 	defer cancel()
-	s.Clock.Go(func() { s.explainSlowStart(ctx, launcher) })
+	go s.explainSlowStart(ctx, launcher)
 	waiting := clock.Start(ctx, s.Clock, wait)
-	ending, stopWaiting := s.Clock.WithGrace(ctx, probe.ReturnLimit, s.Timeouts.Longest(s.Limit)+probe.ReturnLimit)
+	ending, stopWaiting := clusters.WithGrace(ctx, probe.ReturnLimit, s.Timeouts.Longest(s.Limit)+probe.ReturnLimit)
 	defer stopWaiting()
 	returned, err := waiting.Await(ending)
 	if !returned {
@@ -326,7 +326,7 @@ func (s *Starter) listVoters(ctx context.Context) (complete bool, incomplete *in
 		want = min(want, s.Copies)
 	}
 	for _, node := range s.Nodes {
-		limited, cancel := s.Clock.WithTimeout(ctx, max(probe.MaxAnswerTimeout, s.Can.MemberLimits.CallTimeout))
+		limited, cancel := context.WithTimeout(ctx, max(probe.MaxAnswerTimeout, s.Can.MemberLimits.CallTimeout))
 		list, err := s.Members.List(limited, node)
 		cancel()
 		switch {

@@ -117,7 +117,7 @@ func (r *Run) watchClock(ctx context.Context, node string) {
 
 // readClock asks a node for its time. The offset is accurate to half of the round trip.
 func (r *Run) readClock(ctx context.Context, node string) (histories.Clock, error) {
-	ctx, cancel := r.Env.Clock.WithTimeout(ctx, clockTimeout)
+	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
 	asked := time.Now()
 	reported, err := r.Env.Can.Clock(ctx, r.Env.Hosts, node)

@@ -4,8 +4,8 @@
 // faults, and goes through the ordered list of checks in checks.go. Each check is a package below internal/run/checks.
 // A run only records, and the checkers judge its history later.
 //
-// The kinds of run differ in their [clock.Clock] and their [Cluster]. What the checks demand depends only on the
-// capabilities of the system's adapter, and never on the kind of run.
+// The kinds of run differ in their [Cluster]. What the checks demand depends only on the capabilities of the system's
+// adapter, and never on the kind of run.
 package phases
 
 import (

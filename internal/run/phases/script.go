@@ -47,7 +47,7 @@ func (r *Run) playScript(ctx, working context.Context) error {
 	player := moves.New(scene)
 	r.Env.Loop.Generator = scriptedReads{r.Env.Loop.Generator, player}
 	r.Env.IsScripted = true
-	working, cancel := r.Env.Clock.WithTimeout(working, r.Env.End-r.Env.History.Elapsed())
+	working, cancel := context.WithTimeout(working, r.Env.End-r.Env.History.Elapsed())
 	defer cancel()
 	playing := clock.Start(working, r.Env.Clock, func(ctx context.Context) error {
 		return player.Play(ctx, rule.Script, rule.Rounds, rule.Repeats)

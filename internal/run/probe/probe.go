@@ -229,7 +229,7 @@ func (e *Env) WaitUntil(ctx context.Context, limit time.Duration, isMet func() b
 // Await calls f concurrently, and returns its error. The client of a system may ignore its context, so Await stops
 // waiting after the timeout, and returns [ErrStuckClient].
 func (e *Env) Await(ctx context.Context, timeout time.Duration, f func(context.Context) error) error {
-	limited, cancel := e.Clock.WithTimeout(ctx, timeout)
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	returned, err := clock.Start(limited, e.Clock, f).Await(limited)
 	return errorOfWait(ctx, returned, err)
@@ -253,7 +253,7 @@ func (e *Env) AwaitProgress(
 ) (returned bool, err error) {
 	for {
 		before := steps()
-		limited, cancel := e.Clock.WithTimeout(ctx, timeout)
+		limited, cancel := context.WithTimeout(ctx, timeout)
 		returned, err = work.Await(limited)
 		cancel()
 		if returned || ctx.Err() != nil || steps() == before {

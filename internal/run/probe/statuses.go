@@ -95,7 +95,7 @@ func (s *Statuses) Close() {
 }
 
 func (s *Statuses) askInTime(ctx context.Context, node string) (histories.Status, error) {
-	ctx, cancel := s.env.Clock.WithTimeout(ctx, s.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
 	generation := s.env.Generation.Load()
 	status, err := s.Ask(ctx, node)
@@ -174,7 +174,7 @@ func (p Progress) State(ctx context.Context, node string) (histories.State, erro
 	if p.env.Preload.Keys > 0 {
 		timeout = max(timeout, p.env.RecoveryLimit)
 	}
-	ctx, cancel := p.env.Clock.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	state, err := p.env.Can.State(ctx, p.env.Hosts, node)
 	maps.DeleteFunc(state.Groups, func(group string, _ histories.State) bool { return p.env.isAmbiguous(group) })

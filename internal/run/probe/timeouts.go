@@ -50,7 +50,7 @@ func (i *Interruption) Phase(ctx context.Context, deadline, limit time.Duration)
 	if at := i.at.Load(); at != nil {
 		deadline = max(0, deadline-(i.Clock.Now()-*at))
 	}
-	return i.Clock.WithGrace(ctx, deadline, limit)
+	return clusters.WithGrace(ctx, deadline, limit)
 }
 
 // Timeouts measures the time that the system has for its answers. A client program can take seconds to start, which is
@@ -66,7 +66,7 @@ func (t *Timeouts) WithLimit(ctx context.Context, limit time.Duration) (context.
 	if t.env.Can.ClientPrograms {
 		return t.Starts.WithLimit(ctx, limit)
 	}
-	return t.env.Clock.WithTimeout(ctx, limit)
+	return context.WithTimeout(ctx, limit)
 }
 
 // WithTimeout returns the context of one request. Unlike a limit, it is extended only by the request's own starts.
@@ -74,7 +74,7 @@ func (t *Timeouts) WithTimeout(ctx context.Context, timeout time.Duration) (cont
 	if t.env.Can.ClientPrograms {
 		return new(startup.Meter).WithLimit(startup.Observe(ctx, t.Starts.Begin), timeout)
 	}
-	return t.env.Clock.WithTimeout(ctx, timeout)
+	return context.WithTimeout(ctx, timeout)
 }
 
 // Begin is like [Timeouts.WithLimit], but interrupts nothing. The caller asks whether the limit is over.

@@ -2,6 +2,7 @@ package moves
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -327,7 +328,7 @@ func (s *Clients) readEverywhere() {
 	if !s.core.isActive() {
 		return
 	}
-	ctx, cancel := s.core.cluster.Clock.WithTimeout(s.core.ctx, s.core.cluster.Patience)
+	ctx, cancel := context.WithTimeout(s.core.ctx, s.core.cluster.Patience)
 	defer cancel()
 	op := s.opOf(read, s.attempt.latest.key)
 	// It reads twice, so that the checker of sessions has a pair to compare.

@@ -260,7 +260,7 @@ func (s *Leaders) Transfer(to string, elections float64) (accepted func() Observ
 	s.core.tell("a transfer of the leadership to %s is requested", to)
 	s.core.cluster.Record(evidence.Request(evidence.TransferRequested, to))
 	s.core.work.Go(func(ctx context.Context) error {
-		ctx, cancel := s.core.cluster.Clock.WithTimeout(ctx, s.core.timeOf(elections))
+		ctx, cancel := context.WithTimeout(ctx, s.core.timeOf(elections))
 		defer cancel()
 		// An error is no failure of the harness, because a system may refuse a transfer or give it up.
 		err := s.core.cluster.Transfer(ctx, to)

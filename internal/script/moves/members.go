@@ -239,7 +239,7 @@ func (s *Members) listAt(node string) string {
 	// listTimeout is in elections. A node without a quorum may never answer, and the script stands still meanwhile, so
 	// a longer timeout would let its situation pass. With a shorter one, a busy node would seem not to answer.
 	const listTimeout = 0.25
-	ctx, cancel := s.core.cluster.Clock.WithTimeout(s.core.ctx, s.core.timeOf(listTimeout))
+	ctx, cancel := context.WithTimeout(s.core.ctx, s.core.timeOf(listTimeout))
 	defer cancel()
 	return s.core.cluster.Members(ctx, node)
 }

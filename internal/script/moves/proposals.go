@@ -37,7 +37,7 @@ func (s *Members) Propose(p *Proposals, node string) {
 	s.core.cluster.Record(evidence.Request(evidence.RemovalRequested, node))
 	p.nodes = append(p.nodes, node)
 	s.core.work.Go(func(ctx context.Context) error {
-		ctx, cancel := s.core.cluster.Clock.WithTimeout(ctx, s.core.timeOf(proposalTime))
+		ctx, cancel := context.WithTimeout(ctx, s.core.timeOf(proposalTime))
 		defer cancel()
 		p.remove(ctx, node)
 		return nil

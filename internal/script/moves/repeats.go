@@ -89,7 +89,7 @@ func (s *Updates) begin(node string) (r Repeats) {
 	s.core.tellAs(evidence.ScriptLeftOpen, "updates of %s are tried at %s, and left open", describeChanges(changes), node)
 	for _, c := range changes {
 		c.op.Node = front
-		ctx, cancel := s.core.cluster.Clock.WithCancel(s.core.ctx)
+		ctx, cancel := context.WithCancel(s.core.ctx)
 		one := &repetition{change: c, call: s.core.cluster.Callers.Begin(c.op), isBusy: true, giveUp: cancel}
 		r.all = append(r.all, one)
 		s.core.work.Do(func(context.Context) {

@@ -319,7 +319,7 @@ func (s *Clients) send(f, node string, key int64, timeout time.Duration) *reques
 // sendOp begins an operation on a key at a single node, and returns at once. The request is updated under the lock of
 // the core as it proceeds. If the attempt has ended, the request is never sent.
 func (s *Clients) sendOp(op workloads.Op, node string, key int64, timeout time.Duration) *request {
-	ctx, cancel := s.core.cluster.Clock.WithCancel(s.core.ctx)
+	ctx, cancel := context.WithCancel(s.core.ctx)
 	r := &request{node: node, key: key, cancel: cancel}
 	s.attempt.requests = append(s.attempt.requests, r)
 	if !s.core.isActive() {

@@ -157,7 +157,7 @@ func writeBacklog(ctx context.Context, s *disturb.Session, lastValue *int64) int
 	value.Store(first)
 	node := s.LeaderFirst(s.Present())[0]
 	end := s.Clock.Now() + backlogTime
-	ctx, cancel := s.Clock.WithTimeout(ctx, s.Timeouts.LongestDemand(backlogTime))
+	ctx, cancel := context.WithTimeout(ctx, s.Timeouts.LongestDemand(backlogTime))
 	defer cancel()
 	count := int(min(backlogWriters, last-first))
 	writers := s.Requests.StartClients(ctx, count, func(ctx context.Context, _ int, sender *probe.Client) error {

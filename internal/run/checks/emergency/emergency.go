@@ -111,14 +111,14 @@ type procedure interface {
 
 // act calls do within the limit for one action.
 func (e *emergency) act(ctx context.Context, do func(context.Context) error) error {
-	ctx, cancel := e.Clock.WithTimeout(ctx, e.ActionLimit())
+	ctx, cancel := context.WithTimeout(ctx, e.ActionLimit())
 	defer cancel()
 	return do(ctx)
 }
 
 // begin pauses the clients, secures the data of a node that has all their writes, and kills the nodes that are lost.
 func (e *emergency) begin(ctx context.Context) (proof []string, err error) {
-	pausing, cancel := e.Clock.WithTimeout(ctx, e.OpTimeout+probe.ReturnLimit)
+	pausing, cancel := context.WithTimeout(ctx, e.OpTimeout+probe.ReturnLimit)
 	defer cancel()
 	if !e.Loop.Pause(pausing) {
 		return nil, errors.New("a client does not return from its operation")

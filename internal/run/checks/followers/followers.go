@@ -66,7 +66,7 @@ func (c *Check) NoteReady(ctx context.Context, node string, client systems.KV, e
 		c.Note("%s answers writes with an error while another node serves them (%s), so it is taken for a follower. "+
 			"Such a write counts as indeterminate. If the error proves that it had no effect, describe it as not-leader",
 			node, probe.ShortText(err))
-		limited, cancel := c.Clock.WithTimeout(ctx, probe.MaxAnswerTimeout)
+		limited, cancel := context.WithTimeout(ctx, probe.MaxAnswerTimeout)
 		defer cancel()
 		readErr := c.Requests.Read(limited, client)
 		c.Followers.Update(func(guess *leaders.Followers) { guess.AmbiguousReads = leaders.IsAnswer(readErr) })

@@ -107,8 +107,8 @@ func demandReads(ctx context.Context, s *disturb.Session, node, situation string
 	return s.Demand(ctx, readsAgain, node, situation, func() error {
 		for ops := s.Loop.FinalReads(); len(ops) > 0; {
 			before := answers()
-			limited, cancel := s.Clock.WithTimeout(ctx, s.Patience())
-			ending, stopWaiting := s.Clock.WithTimeout(ctx, s.Patience()+max(s.OpTimeout, s.MinFinalTimeout)+probe.ReturnLimit)
+			limited, cancel := context.WithTimeout(ctx, s.Patience())
+			ending, stopWaiting := context.WithTimeout(ctx, s.Patience()+max(s.OpTimeout, s.MinFinalTimeout)+probe.ReturnLimit)
 			returned, err := s.Loop.StartReadsOn(limited, []string{node}, ops).Await(ending)
 			cancel()
 			stopWaiting()

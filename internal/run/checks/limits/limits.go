@@ -136,7 +136,7 @@ func (l *prober) sendEach(
 	outcomes = slices.Repeat([]histories.Type{histories.Fail}, count)
 	node := l.LeaderFirst(l.Present())[0]
 	end := l.Clock.Now() + l.Patience()
-	ctx, cancel := l.Clock.WithTimeout(ctx, l.Timeouts.LongestDemand(l.Patience()))
+	ctx, cancel := context.WithTimeout(ctx, l.Timeouts.LongestDemand(l.Patience()))
 	defer cancel()
 	clients = min(clients, count)
 	senders := l.Requests.StartClients(ctx, clients, func(ctx context.Context, n int, sender *probe.Client) error {

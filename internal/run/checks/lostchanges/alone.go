@@ -124,7 +124,7 @@ func (c *Check) acknowledgedAlone(ctx context.Context, s *disturb.Session) *pair
 	// The results are in the trials.
 	_ = clock.Each(ctx, c.Clock, trials, func(ctx context.Context, t *trial) error {
 		defer t.Close()
-		ctx, cancel := c.Clock.WithTimeout(ctx, aloneTime)
+		ctx, cancel := context.WithTimeout(ctx, aloneTime)
 		defer cancel()
 		if t.err == nil {
 			t.err = t.ask(ctx, leader, func(ctx context.Context, client requests.Client) error {

@@ -59,7 +59,7 @@ func runWorkload(ctx context.Context, c *probetest.Cluster) {
 	check.Prepare(ctx)
 	check.RecordPairs()
 	c.Env.Sleep(ctx, 10*time.Second-c.Env.Clock.Now())
-	working, cancel := c.Env.Clock.WithTimeout(ctx, 10*time.Second)
+	working, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	_, err := c.Env.Loop.Start(working).Await(ctx)
 	c.Env.NoteError(ctx, "the test failed", errors.Join(err, c.Env.Requests.DemandWrite(ctx, c.Env.Nodes, 0)))

@@ -68,7 +68,7 @@ func (c *Check) checkList(ctx context.Context, node string, about []string) erro
 // checkAnyList returns nil if any node lists the requested members. A node that the changes have added, or that is
 // removed, cannot lead, so it need not answer.
 func (c *Check) checkAnyList(ctx context.Context, changes []clusters.MemberChange) error {
-	ctx, cancel := c.Clock.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := clock.Map(ctx, c.Clock, c.Nodes, func(ctx context.Context, node string) error {
 		err := c.checkList(ctx, node, c.Nodes)
@@ -150,7 +150,7 @@ func (c *Check) AfterHealing(ctx context.Context) bool {
 
 // demote reports whether a demotion was acknowledged. No system promises that, because it may want to keep its voters.
 func (c *Check) demote(ctx context.Context, node string) bool {
-	limited, cancel := c.Clock.WithTimeout(ctx, c.DemandLimit())
+	limited, cancel := context.WithTimeout(ctx, c.DemandLimit())
 	defer cancel()
 	c.Record(evidence.Request(evidence.DemotionRequested, node))
 	return c.Change(limited, clusters.MemberChange{Op: clusters.DemoteMember, Node: node}) == nil

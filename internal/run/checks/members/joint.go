@@ -58,7 +58,7 @@ func (c *Check) demandJointLeftOn(ctx context.Context, node string) bool {
 	if !IsJoint(list) {
 		return true
 	}
-	ctx, giveUp := c.Clock.WithCancel(ctx)
+	ctx, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 	return c.Demands.DuringWrites(ctx, jointLeft, node, "a joint configuration is not left", func() error {
 		list = c.Peek(ctx, node)

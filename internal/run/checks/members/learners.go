@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
@@ -29,7 +30,7 @@ func (c *Check) BeforePromotion(ctx context.Context, learner string) {
 		return
 	}
 	// The limit of a demand may be longer than the limit of one attempt to heal.
-	ctx, giveUp := c.Clock.WithGrace(ctx, c.DemandLimit(), c.Timeouts.LongestDemand(c.DemandLimit()))
+	ctx, giveUp := clusters.WithGrace(ctx, c.DemandLimit(), c.Timeouts.LongestDemand(c.DemandLimit()))
 	defer giveUp()
 	hasCaughtUp, _ := c.catchUpTest(ctx, learner)
 	if hasCaughtUp == nil {

@@ -72,7 +72,7 @@ func (c *Check) Peek(ctx context.Context, node string) []clusters.Member {
 	if c.Can.Membership == nil {
 		return nil
 	}
-	ctx, cancel := c.Clock.WithTimeout(ctx, max(c.Statuses.Timeout, probe.PollTimeout))
+	ctx, cancel := context.WithTimeout(ctx, max(c.Statuses.Timeout, probe.PollTimeout))
 	defer cancel()
 	list, err := c.Can.Membership.Members(ctx, c.Hosts, node)
 	if err != nil || len(list) == 0 {

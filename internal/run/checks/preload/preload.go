@@ -52,7 +52,7 @@ func (c Check) Write(ctx context.Context) error {
 	}
 	c.Say("preloading %s", words.Plural(int(p.Keys), "key"))
 	began := c.Clock.Now()
-	limited, cancel := c.Clock.WithTimeout(ctx, p.Limit)
+	limited, cancel := context.WithTimeout(ctx, p.Limit)
 	defer cancel()
 	var taken, written atomic.Int64
 	writers := c.Requests.StartClients(limited, clientCount, func(ctx context.Context, n int, sender *probe.Client) error {

@@ -155,7 +155,7 @@ func (c *Check) RestoreAll(ctx context.Context) {
 		if s.original == nil || !c.Recovery.Healed || !c.MayProbe(ctx) {
 			continue
 		}
-		limited, cancel := c.Clock.WithTimeout(ctx, c.ActionLimit())
+		limited, cancel := context.WithTimeout(ctx, c.ActionLimit())
 		err := s.restore(limited)
 		cancel()
 		if err != nil && c.MayProbe(ctx) {
@@ -231,7 +231,7 @@ const groupCallTimeout = 3 * time.Second
 
 // Call sends a request once, and reports whether it may still take effect at any later time.
 func (o Operator) Call(ctx context.Context, call systems.GroupCall, q systems.GroupRequest) (isOpen bool, err error) {
-	ctx, cancel := o.Clock.WithTimeout(ctx, cmp.Or(o.Can.MemberLimits.CallTimeout, o.Can.AdminTimeout, groupCallTimeout))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.Can.MemberLimits.CallTimeout, o.Can.AdminTimeout, groupCallTimeout))
 	defer cancel()
 	ctx, unanswered := answers.WatchMissing(ctx)
 	err = call(ctx, o.Hosts, q)

@@ -48,7 +48,7 @@ func (c Check) Run(ctx context.Context) bool {
 // recordStates asks every node for its state, and records the answers. It repeats that until all nodes are at the same
 // change, or the limit is over. Its only error is errLags.
 func (c Check) recordStates(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := c.Clock.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	reported := make(map[string]histories.State)
 	// This is when any node last reported a new state.

@@ -91,7 +91,7 @@ func (c *Check) transfer(ctx context.Context, node string) bool {
 	if c.Can.Membership == nil || c.Can.MemberLimits.NoTransfer {
 		return false
 	}
-	limited, cancel := c.Clock.WithTimeout(ctx, probe.TransferTimeout)
+	limited, cancel := context.WithTimeout(ctx, probe.TransferTimeout)
 	defer cancel()
 	c.Record(evidence.Request(evidence.TransferRequested, node))
 	err := c.Members.Transfer(limited, node)
