@@ -39,7 +39,7 @@ func TestAnUnchangedTreeOfTheCourseGetsItsChecklist(t *testing.T) {
 	source := filepath.Join(tree, "src", "raft", "raft.go")
 	const restored = "\trf.commit = rf.Base\n"
 	write(t, source, strings.NewReplacer(restored, restored+"\trf.Vote = -1\n", "6.5840/", "../").Replace(read(t, source)))
-	lab(1, `2 rules: 0 held, 1 violated.*\nINVALID .*\n1\. .* in 2 tests.*report .*report.html\n`+
+	lab(1, `\nINVALID  2 rules: 0 held, 2 violated.*\n1\. .*report .*report.html\n`+
 		` *rerun .* lab \S+/src/raft -- -run '[^\n]*vote-survives-restart\$'\n`,
 		"src/raft", "--", "-run", "Rules/vote-survives-(restart|power-loss)")
 
