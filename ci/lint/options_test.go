@@ -19,8 +19,6 @@ var notSet = map[string]bool{
 	"raftnode/disk.Options.AllocateBytes":                true,
 	"internal/systems/raftnode.Options.Tick":             true,
 	"internal/checkers/invariants.Options.LivenessBound": true,
-	// Released. The checker itself sets Maintenance, which can have several actions.
-	"nemesis.Config.Maintain": true,
 	// Only the stored runs of the former simulator have one clock for all nodes.
 	"internal/checkers/invariants.Options.OneClock": true,
 	// Tests compare the core with etcd-raft, which has these options.

@@ -35,7 +35,7 @@ func TestTheNemesisHasEverythingThatPlanAndSystemSay(t *testing.T) {
 		t.Errorf("a node that was restarted may take %s, want the plan's hour", config.ReadyLimit)
 	}
 	for field, value := range reflect.ValueOf(config).Fields() {
-		if value.IsZero() && field.Name != "Maintain" { // Maintenance includes it
+		if value.IsZero() && field.Name != "Feed" { // Only the nemesis of the later steps gets it.
 			t.Errorf("%s is not set", field.Name)
 		}
 	}
