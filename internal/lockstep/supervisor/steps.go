@@ -40,7 +40,7 @@ type buffer struct{ address, length uint64 }
 // messageHeader is struct msghdr.
 type messageHeader struct {
 	name, buffers, control buffer
-	flags                  uint64
+	_                      uint64 // msg_flags
 }
 
 // buffers returns the memory that a call such as read, writev or recvmsg transfers.
