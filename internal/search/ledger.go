@@ -63,6 +63,8 @@ type ledger struct {
 	testingTime time.Duration
 	// overhead adds up the time for starting, stopping and judging the tests.
 	overhead time.Duration
+	// realTime adds up the real time of the tests.
+	realTime time.Duration
 	// longestTest is the duration of the longest test that has ended within the budget.
 	longestTest time.Duration
 	// lastRun is the directory of the last run that was kept.
@@ -127,6 +129,14 @@ func (l *ledger) use(o *trial.Outcome, use sources.Use) {
 // MeanOverhead implements [drawn.Progress]. The caller must hold the lock.
 func (l *ledger) MeanOverhead() time.Duration {
 	return l.overhead / time.Duration(max(1, l.tally.Tests()))
+}
+
+// Slowness implements [drawn.Progress]. The caller must hold the lock.
+func (l *ledger) Slowness() float64 {
+	if l.testingTime == 0 {
+		return 0
+	}
+	return float64(l.realTime) / float64(l.testingTime)
 }
 
 // Events implements [drawn.Progress]. The caller must hold the lock.

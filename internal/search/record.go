@@ -132,6 +132,7 @@ func (l *ledger) measure(o *trial.Outcome, seen observation) {
 		l.longestTest = max(l.longestTest, o.Took)
 	}
 	l.testingTime += seen.length
+	l.realTime += o.Took
 	l.overhead += max(0, o.Took-seen.length)
 }
 

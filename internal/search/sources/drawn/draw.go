@@ -137,12 +137,25 @@ func (s *Source) limitCheckTimeout(plan *plans.Plan) {
 // lengthBounds returns the shortest and the longest time for which the clients of the next test should run. overhead is
 // how long it takes to start, stop and judge a test.
 func (s *Source) lengthBounds(overhead time.Duration) (shortest, longest time.Duration) {
+	if !s.subject.Timing.WallClock {
+		// All the time of a simulation is computation, so what exceeds its length would only grow with a longer test.
+		overhead = 0
+	}
 	// The last tests end with the budget.
-	left := max(s.subject.Left()-overhead, minLength)
+	left := max(s.inTestTime(s.subject.Left()-overhead), minLength)
 	shortest = min(max(time.Duration(minLengthInOverheads*float64(overhead)), minLength), left)
-	shareOfBudget := s.subject.Budget / longestTestShare
+	shareOfBudget := s.inTestTime(s.subject.Budget) / longestTestShare
 	longest = min(max(shortest, shareOfBudget, electionsBeyondShare*s.subject.System.Election), left)
 	return shortest, longest
+}
+
+// inTestTime returns how much time passes for the tests in a span of real time. That is less than the span if a
+// simulation is slower than real time, as it is for a virtual machine under the supervisor.
+func (s *Source) inTestTime(span time.Duration) time.Duration {
+	if s.subject.Timing.WallClock {
+		return span
+	}
+	return time.Duration(float64(span) / max(s.progress.Slowness(), 1))
 }
 
 // adaptToPosition changes the description of the system for the next test: it adds what earlier tests have seen, and
@@ -152,7 +165,7 @@ func (s *Source) adaptToPosition(system *explore.System, seed uint64) {
 	system.Covered = s.progress.Faults()
 	system.Throughput = s.nextThroughput(system, seed)
 	// A short search has no time for a test in which a node misses a long backlog.
-	if !s.isEarly() && s.subject.Budget >= subject.MinBudgetForProbes {
+	if !s.isEarly() && s.inTestTime(s.subject.Budget) >= subject.MinBudgetForProbes {
 		system.BacklogRate = cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput)
 	}
 	if s.avoidsManyGroups() {

@@ -21,6 +21,8 @@ type Progress interface {
 	Faults() map[string]int
 	// MeanOverhead returns how long it takes to start, stop and judge a test.
 	MeanOverhead() time.Duration
+	// Slowness returns the real time of all tests divided by the length of their histories, or 0 before the first one.
+	Slowness() float64
 	// LeaveOut records a kind of test that the search cannot run, so that the verdict names it.
 	LeaveOut(what string)
 }

@@ -26,6 +26,7 @@ type noProgress struct{}
 func (noProgress) Events() []explore.Event     { return nil }
 func (noProgress) Faults() map[string]int      { return nil }
 func (noProgress) MeanOverhead() time.Duration { return 0 }
+func (noProgress) Slowness() float64           { return 0 }
 func (noProgress) LeaveOut(string)             {}
 
 // newSource returns the source of a calibrated search with an hour of budget, which has drawn no test yet.
@@ -72,6 +73,43 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 			}
 			if got := plan.Preload; got != c.want {
 				t.Errorf("the preload is %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+// slowProgress is a search whose tests have taken some times as long as their histories.
+type slowProgress struct {
+	noProgress
+	slowness float64
+}
+
+func (p slowProgress) Slowness() float64 { return p.slowness }
+
+func TestASlowSimulationGetsShorterTests(t *testing.T) {
+	for name, c := range map[string]struct {
+		cluster           string
+		slowness          float64
+		overhead          time.Duration
+		shortest, longest time.Duration
+		hasBacklog        bool
+	}{
+		"real time":       {"local", 20, time.Minute, 210 * time.Second, 15 * time.Minute, true},
+		"fast simulation": {plans.Virtual, 0.01, 0, minLength, 15 * time.Minute, true},
+		"slow simulation": {plans.Virtual, 20, time.Minute, minLength, 45 * time.Second, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSource(plans.Default(), true /* isDurable */)
+			s.subject.Timing = subject.TimingOf(c.cluster)
+			s.subject.DrawnTests = earlyTests + 1
+			s.progress = slowProgress{slowness: c.slowness}
+			if shortest, longest := s.lengthBounds(c.overhead); shortest != c.shortest || longest != c.longest {
+				t.Errorf("a test lasts from %s to %s, want from %s to %s", shortest, longest, c.shortest, c.longest)
+			}
+			system := s.subject.System
+			s.adaptToPosition(&system, 1)
+			if hasBacklog := system.BacklogRate > 0; hasBacklog != c.hasBacklog {
+				t.Errorf("a test may have a backlog: %t, want %t", hasBacklog, c.hasBacklog)
 			}
 		})
 	}
