@@ -70,14 +70,20 @@ func (s *supervisor) prepareTracer() error {
 	if _, _, errno := unix.RawSyscall(unix.SYS_PERSONALITY, noRandomAddresses, 0, 0); errno != 0 {
 		return fmt.Errorf("it cannot turn off random addresses: %w", errno)
 	}
-	// The following only save time. With SCHED_BATCH a thread that is woken does not preempt the one that has woken it,
-	// which is about to wait anyway.
-	_ = unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_BATCH}, 0)
+	// The following only save time.
+	useBatchPolicy()
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0)
 	_ = unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0) // the kernel's work on huge pages makes threads sleep
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	changeSignal(unix.SIGCHLD, func(a *signalAction) { *a = signalAction{} }) // Go's handler would run at every stop
 	return interruptWaitsEvery(time.Millisecond)
+}
+
+// useBatchPolicy gives this thread the policy SCHED_BATCH, with which a thread that is woken does not preempt the one
+// that has woken it, which is about to wait anyway. Unlike sched_setattr, this call keeps the user's nice value.
+func useBatchPolicy() {
+	var priority int32 // struct sched_param
+	_, _, _ = unix.RawSyscall(unix.SYS_SCHED_SETSCHEDULER, 0, unix.SCHED_BATCH, uintptr(unsafe.Pointer(&priority)))
 }
 
 // signalAction is the kernel's struct sigaction.
