@@ -217,12 +217,12 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 		r.reportProblem(files.WriteFile(filepath.Join(string(r.Dir), name), []byte(result.Stacks)))
 	}
 	switch {
+	case result.HasHung:
+		return &rundir.ProblemError{Kind: rundir.NodeHung, Node: result.Node, Err: errors.New(result.Problem)}
 	case result.Node != "":
 		return &launch.NodeError{
 			Node: result.Node, Leaderless: result.Leaderless, BriefLeaders: result.BriefLeaders, Err: errors.New(result.Problem),
 		}
-	case result.HasHung:
-		return rundir.WithKind(rundir.NodeHung, errors.New(result.Problem))
 	case result.Problem != "":
 		return errors.New(result.Problem)
 	}

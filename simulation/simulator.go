@@ -44,8 +44,8 @@ var watchdog hooks.Watchdog
 
 // watch ends the process if virtual time stands still.
 func watch() (beat, stop func()) {
-	return watchdog.Beat, watchdog.Watch(func(explanation string) {
-		fmt.Fprintln(os.Stderr, stalledPrefix+explanation)
+	return watchdog.Beat, watchdog.Watch(func(stall hooks.Stall) {
+		fmt.Fprintln(os.Stderr, stalledPrefix+stall.Explanation)
 		os.Exit(stalledStatus)
 	})
 }

@@ -46,7 +46,7 @@ type Job struct {
 
 // Result is what a job reports besides its files.
 type Result struct {
-	// Problem is why the run is incomplete. Node is set if that node did not start or serve.
+	// Problem is why the run is incomplete. Node is set if that node did not start or serve, or has hung.
 	Problem, Node string
 	HasHung       bool          // virtual time has stood still
 	Leaderless    bool          // the nodes answered, but elected nobody

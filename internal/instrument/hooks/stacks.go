@@ -58,6 +58,20 @@ func dump() string {
 	}
 }
 
+// String names the goroutine in a sentence.
+func (g goroutine) String() string {
+	if g.node == "" {
+		return "a goroutine"
+	}
+	return fmt.Sprintf("the goroutine %d of %s", g.id, g.node)
+}
+
+// process returns the name of the goroutine's process, or "" if it has none.
+func (g goroutine) process() string {
+	_, name, _ := strings.Cut(g.node, "node ")
+	return name
+}
+
 func (g goroutine) stopsTime() bool { return !strings.Contains(g.state, "(durable)") }
 
 // place returns a key that is equal for the goroutines of a node that have the same state and the same call stack.

@@ -52,9 +52,17 @@ func (w *Watchdog) Beat() {
 // Standing returns approximately how long virtual time has stood still.
 func (w *Watchdog) Standing() time.Duration { return time.Duration(w.sinceAdvance.Load()) * beatEvery }
 
+// Stall says why virtual time does not advance.
+type Stall struct {
+	// Explanation is a sentence, which the stacks of the bubble follow. The responsible goroutines come first.
+	Explanation string
+	// Process is the name of the process whose goroutine holds up virtual time. It is empty if none is known to do so.
+	Process string
+}
+
 // Watch starts the watchdog, and must be called outside the bubble. If the heartbeats cease before stop is called, it
-// calls stalled once, with an explanation and the stacks of the bubble. The responsible goroutines come first.
-func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
+// calls stalled once.
+func (w *Watchdog) Watch(stalled func(Stall)) (stop func()) {
 	w.Beat()
 	stopped := make(chan struct{})
 	// The ticker is created before the goroutine starts, because the first ticker of a program takes a lock that the
@@ -72,8 +80,9 @@ func (w *Watchdog) Watch(stalled func(explanation string)) (stop func()) {
 			if w.AtEachCheck != nil {
 				w.AtEachCheck()
 			}
-			if explanation := w.check(timeOfLastStep()); explanation != "" {
-				stalled(explanation)
+			stall := w.check(timeOfLastStep())
+			if stall != nil {
+				stalled(*stall)
 				return
 			}
 		}
@@ -93,29 +102,52 @@ func timeOfLastStep() int64 {
 	return patched.CapsizeLastStep()
 }
 
-// check counts one check, and returns why the test must end, or "" if it may continue.
-func (w *Watchdog) check(lastStep int64) string {
+// check counts one check, and returns why the test must end, or nil if it may continue.
+func (w *Watchdog) check(lastStep int64) *Stall {
 	if w.lastStep.Swap(lastStep) != lastStep {
 		w.sinceAdvance.Store(0)
 	}
 	standing := time.Duration(w.sinceAdvance.Add(1)) * beatEvery
 	withoutBeat := time.Duration(w.sinceBeat.Add(1)) * beatEvery
 	if w.disabled.Load() {
-		return ""
+		return nil
 	}
 	if withoutBeat == slowLimit {
-		return fmt.Sprintf("virtual time has advanced by less than %s in %s, because the nodes hardly ever wait\n\n%s",
-			beatEvery, slowLimit, format(goroutinesIn(dump())))
+		return crawl(goroutinesIn(dump()))
 	}
 	if standing != blockedLimit && standing != busyLimit {
-		return ""
+		return nil
 	}
 	goroutines := goroutinesIn(dump())
 	if standing == blockedLimit && !isBlocked(goroutines) {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf("virtual time has stood still for %s, because %s\n\n%s",
-		standing, cause(goroutines), format(goroutines))
+	return standstill(goroutines, standing)
+}
+
+// crawl explains a clock that advances too slowly. One look cannot show which process works most, so it blames none.
+func crawl(goroutines []goroutine) *Stall {
+	text := fmt.Sprintf("virtual time has advanced by less than %s in %s, because the nodes hardly ever wait",
+		beatEvery, slowLimit)
+	if g := likeliest(goroutines); g.isBusy() {
+		text += "; at the end " + g.String() + " was working"
+	}
+	return &Stall{Explanation: text + "\n\n" + format(goroutines)}
+}
+
+// standstill explains a clock that has not advanced at all for some time.
+func standstill(goroutines []goroutine, standing time.Duration) *Stall {
+	g := likeliest(goroutines)
+	text := fmt.Sprintf("virtual time has stood still for %s, because %s %s", standing, g, g.hindrance())
+	return &Stall{Explanation: text + "\n\n" + format(goroutines), Process: g.process()}
+}
+
+// likeliest returns the first of the goroutines that hold up virtual time, or zero if none does.
+func likeliest(goroutines []goroutine) goroutine {
+	if !slices.ContainsFunc(goroutines, goroutine.stopsTime) {
+		return goroutine{}
+	}
+	return slices.MinFunc(goroutines, byRank)
 }
 
 // isBlocked reports whether some goroutine holds up virtual time while none is busy. It is not enough that none is
@@ -127,21 +159,17 @@ func isBlocked(goroutines []goroutine) bool {
 
 func (g goroutine) isBusy() bool { return strings.HasPrefix(g.state, "run") || g.state == "syscall" }
 
-// cause explains why virtual time stands still, judging by the state of the goroutine that is shown first.
-func cause(goroutines []goroutine) string {
-	var first goroutine
-	if len(goroutines) > 0 {
-		first = slices.MinFunc(goroutines, byRank)
-	}
+// hindrance says how a goroutine holds up virtual time, judging by its state.
+func (g goroutine) hindrance() string {
 	switch {
-	case strings.Contains(first.state, "Mutex") && !Installed():
-		return "a goroutine waits for a lock, which needs the hooks for virtual time if its holder is paused or waits"
-	case first.state == "IO wait" || first.state == "syscall":
-		return "a goroutine waits for a real socket, file or process"
-	case strings.HasPrefix(first.state, "chan") || first.state == "select":
-		return "a goroutine waits for a channel that was made outside the simulation, such as in a package variable"
-	case first.isBusy():
-		return "a goroutine never waits"
+	case strings.Contains(g.state, "Mutex") && !Installed():
+		return "waits for a lock, which needs the hooks for virtual time if its holder is paused or waits"
+	case g.state == "IO wait" || g.state == "syscall":
+		return "waits for a real socket, file or process"
+	case strings.HasPrefix(g.state, "chan") || g.state == "select":
+		return "waits for a channel that was made outside the simulation, such as in a package variable"
+	case g.isBusy():
+		return "never waits"
 	}
-	return "a goroutine waits for something outside the simulation"
+	return "waits for something outside the simulation"
 }

@@ -40,13 +40,36 @@ func TestTheWatchdogWaitsLongerWhileVirtualTimeStillAdvances(t *testing.T) {
 		var explanation string
 		for explanation == "" && elapsed < never {
 			elapsed += beatEvery
-			explanation = w.check(int64(min(elapsed, c.advancesFor)))
+			stall := w.check(int64(min(elapsed, c.advancesFor)))
+			if stall != nil {
+				explanation = stall.Explanation
+			}
 			if elapsed%c.beatsEvery == 0 {
 				w.Beat()
 			}
 		}
 		if elapsed != c.endsAfter || !strings.Contains(explanation, c.says) {
 			t.Errorf("%s: ended after %s with %q, want %s and %q", name, elapsed, explanation, c.endsAfter, c.says)
+		}
+	}
+}
+
+func TestAStallNamesOnlyTheNodeThatHoldsUpVirtualTime(t *testing.T) {
+	sleeper := "goroutine 5 [sleep (durable), synctest bubble 1, node n1]:\ntime.Sleep()\n\n"
+	reader := "goroutine 7 [IO wait, synctest bubble 1, paused node n2]:\nmain.read()\n\n"
+	worker := "goroutine 9 [runnable, synctest bubble 1, node n3]:\nmain.work()\n\n"
+	for _, c := range []struct {
+		stall         *Stall
+		process, says string
+	}{
+		{standstill(goroutinesIn(sleeper+reader), blockedLimit), "n2", "the goroutine 7 of paused node n2 waits for a real"},
+		{standstill(goroutinesIn(sleeper+worker), busyLimit), "n3", "the goroutine 9 of node n3 never waits\n"},
+		{standstill(goroutinesIn(sleeper), busyLimit), "", "because a goroutine waits for something outside"},
+		{crawl(goroutinesIn(sleeper + worker)), "", "at the end the goroutine 9 of node n3 was working\n"},
+		{crawl(goroutinesIn(sleeper)), "", "hardly ever wait\n"},
+	} {
+		if c.stall.Process != c.process || !strings.Contains(c.stall.Explanation, c.says) {
+			t.Errorf("got %+v, want %q and %q", c.stall, c.process, c.says)
 		}
 	}
 }

@@ -38,6 +38,22 @@ func (t *test) save() error {
 	return errors.Join(problems...)
 }
 
+// saveLogsOfHang completes the logs of a test that will never end. It runs outside the bubble, whose goroutines may
+// hold the locks of the test and of its nodes for ever, so it takes none of them.
+func (t *test) saveLogsOfHang() error {
+	var problems []error
+	for _, name := range t.Nodes {
+		_, err := t.hosts.nodes[name].closeLog()
+		if err != nil {
+			problems = append(problems, fmt.Errorf("save the log of %s: %w", name, err))
+		}
+	}
+	if err := t.hideKeptSecrets(); err != nil {
+		problems = append(problems, fmt.Errorf("remove the secrets from the files of the nodes: %w", err))
+	}
+	return errors.Join(problems...)
+}
+
 // hideKeptSecrets removes the secrets that the system has given out from the files of the nodes, which may have logged
 // them before they were known. The checker cannot do that, because it never learns them.
 func (t *test) hideKeptSecrets() error {

@@ -116,14 +116,19 @@ func (p *process) perform(t *test) error {
 // watch ends the process if virtual time stands still, until stop is called. It then keeps the logs of the test, which
 // may be nil.
 func (p *process) watch(t *test) (stop func()) {
-	return p.watchdog.Watch(func(explanation string) {
+	return p.watchdog.Watch(func(stall hooks.Stall) {
+		result := virtual.Result{Problem: strings.ReplaceAll(stall.Explanation, rewrite.Prefix, ""), Last: true}
 		if t != nil {
-			for _, n := range t.hosts.nodes {
-				_ = n.buffer.Flush() // The goroutine that hangs may hold the node's lock, but is not writing a line.
+			result.HasHung = true
+			if slices.Contains(t.Nodes, stall.Process) {
+				result.Node = stall.Process
+			}
+			err := t.saveLogsOfHang()
+			if err != nil {
+				result.Problem += "\n\n" + secrets.Hide(err.Error())
 			}
 		}
-		problem := strings.ReplaceAll(explanation, rewrite.Prefix, "")
-		p.report(virtual.Result{Problem: problem, HasHung: t != nil, Last: true})
+		p.report(result)
 	})
 }
 
