@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,12 +33,14 @@ const passed = "passed"
 type way struct {
 	run      func(ctx context.Context, argv []string) (output string, err error)
 	parallel int
-	timeout  time.Duration // in real time
+	// timeout is the real time for a batch. It leaves room for a busy machine, because each test also has a timeout on
+	// its own clock.
+	timeout time.Duration
 }
 
 var (
 	onLinux         = way{runNatively, 8 * runtime.NumCPU(), 5 * time.Minute} // most tests sleep
-	underSupervisor = way{runSupervised, runtime.NumCPU(), time.Minute}
+	underSupervisor = way{runSupervised, runtime.NumCPU(), 5 * time.Minute}
 )
 
 var environment = []string{"PATH=/usr/bin:/bin", "HOME=/tmp", "LANG=C.UTF-8", "PYTHONDONTWRITEBYTECODE=1"}
@@ -75,6 +78,7 @@ func (s suite) runBatch(tests []string, w way) (map[string]result, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), w.timeout)
 		began := time.Now()
 		output, err := w.run(ctx, slices.Concat([]string{"/bin/sh", "-c", s.script, s.dir()}, tests))
+		err = cmp.Or(ctx.Err(), err) // the supervisor reports no error if its interrupt has ended the script
 		cancel()
 		if took := time.Since(began); *isVerbose && took > slow {
 			fmt.Printf("slow      %s %s and up to %d others: %.0f s\n", s, tests[0], len(tests)-1, took.Seconds())
@@ -82,7 +86,7 @@ func (s suite) runBatch(tests []string, w way) (map[string]result, error) {
 		if errors.Is(err, lockstep.ErrUnavailable) {
 			return nil, err
 		}
-		if errors.Is(err, context.DeadlineExceeded) && len(tests) > 1 { // the output is lost, so any of them may be slow
+		if errors.Is(err, context.DeadlineExceeded) && len(tests) > 1 { // any of them may have used up the time
 			for _, test := range tests {
 				alone, err := s.runBatch([]string{test}, w)
 				if err != nil {
