@@ -10,7 +10,7 @@ type difference struct {
 	reason string
 	// tests matches the suite and the name of each test that it fails, with a space between them.
 	tests string
-	// isEndless is true if these tests would only compute until their timeout, so that they are not run.
+	// isEndless is true if these tests would only work until their timeout, so that they are not run.
 	isEndless bool
 }
 
@@ -20,6 +20,10 @@ var differences = []difference{
 		reason: "computes for 10 s", isEndless: true,
 		tests: `^posix pthread_(cancel.5-2|sigmask.18-1)$|test_subprocess.ProcessTestCase.test_call_timeout$`,
 	},
+	{reason: "`sigaction`, count as computation", tests: `StressTest.test_stress_modifying_handlers$`, isEndless: true},
+	// These two pass if they may take 44 s and 124 s of virtual time.
+	{reason: "a million readings of the clock cost up to 20 s", tests: `^posix clock_gettime.4-1$`, isEndless: true},
+	{reason: "a million calls cost up to 100 s", tests: `^glib mainloop/mainloop/unix-fd$`, isEndless: true},
 	{reason: "the policy `SCHED_BATCH`", tests: `test_setscheduler_with_policy$`},
 	{reason: "Threads switch only at system calls", tests: `test_can_interrupt_tight_loops$`},
 	{reason: "`SO_TIMESTAMP`", tests: `^nix .*timestamp`},

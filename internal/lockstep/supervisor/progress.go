@@ -60,9 +60,9 @@ func (s *supervisor) checkProgress(t *thread, w *watch) {
 	w.lastUsage = usage
 	switch {
 	case usage-w.firstUsage > maxComputation:
-		s.giveUpOn(t, fmt.Sprintf("has computed for %s without a system call. If its loop should end, look for the bug "+
-			"there. If it waits for another thread and counts its rounds, let it call sched_yield, or test the program with "+
-			"real processes", maxComputation))
+		s.giveUpOn(t, fmt.Sprintf("has computed for %s without a system call that lets other threads run. If its loop "+
+			"should end, look for the bug there. If it waits for another thread and counts its rounds, let it call "+
+			"sched_yield, or test the program with real processes", maxComputation))
 	case w.idleChecks > maxDiskChecks || w.idleChecks > maxSleepChecks && strings.HasPrefix(state, "S"):
 		number, _, _ := strings.Cut(string(t.File("syscall")), " ")
 		s.giveUpOn(t, fmt.Sprintf("waits in the system call %s (in the kernel's function %s), which the supervisor does "+
