@@ -225,6 +225,27 @@ jobs:
     - name: The nightly level of the tests
       run: sudo --preserve-env="$KEEP" env "PATH=$PATH" "HOME=$HOME" ci/test --require-docker nightly
 
+  # The test suites of other projects must give the same results with and without the supervisor.
+  suites:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: debian:12 # whose packages have the suites
+      options: --privileged # for namespaces and ptrace
+    steps:
+    - name: Install what fetches and builds the suites
+      run: |
+        apt-get update -qq
+        apt-get install -y -qq --no-install-recommends ca-certificates cargo dpkg-dev gcc git libc6-dev netbase \
+          procps python3
+    - uses: actions/checkout@v7
+    - uses: actions/setup-go@v7
+      with: {go-version: 1.27.5, cache: false}
+    - name: Allow user namespaces, which the suites need and Ubuntu restricts
+      run: sysctl kernel.apparmor_restrict_unprivileged_userns=0
+    - name: Compare the supervisor with Linux
+      run: go run -buildvcs=false ./ci/suites -v
+
   kubernetes:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
