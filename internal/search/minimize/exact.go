@@ -57,6 +57,24 @@ func Cuts(c Case, f Failure) (cases []Case) {
 	return cases
 }
 
+// Shortcuts returns short cases with the faults just before the violation, which together take less time than a cut.
+// One of them often fails, and the long way to the violation then never has to be repeated.
+func Shortcuts(c Case, f Failure) (cases []Case) {
+	const overhead = 2 * time.Second // for the start of a cluster and its final checks
+	if f.At >= c.TimeLimit {
+		return nil // the damage may have been done at any time
+	}
+	e := exact{smallest: c, failure: f}
+	left := f.At
+	for _, candidate := range e.candidates(0) {
+		if cost := candidate.TimeLimit + overhead; cost <= left {
+			cases = append(cases, candidate)
+			left -= cost
+		}
+	}
+	return cases
+}
+
 // endAt returns the case with another time limit. Unlike [Until], it changes nothing before that limit.
 func endAt(c Case, limit time.Duration) Case {
 	smaller := c
@@ -84,9 +102,6 @@ type exact struct {
 // error, such as the end of ctx, the case is the smallest so far.
 func FewestSteps(ctx context.Context, c Case, f Failure, trial Trial) (Case, error) {
 	e := &exact{smallest: c, failure: f, trial: trial}
-	if err := e.dropUnused(ctx); err != nil {
-		return e.smallest, err
-	}
 	if err := e.findLastNeeded(ctx); err != nil {
 		return e.smallest, err
 	}
@@ -94,6 +109,9 @@ func FewestSteps(ctx context.Context, c Case, f Failure, trial Trial) (Case, err
 	const fewSteps, attemptsForFew, attemptsForMany = 3, 2, 8
 	for attempt := 0; attempt < attemptsForFew || attempt < attemptsForMany && len(e.smallest.Steps) > fewSteps; {
 		hasFailed, err := e.tryEach(ctx, e.candidates(attempt), attempt)
+		if err == nil && !hasFailed && attempt == 0 { // this trial is as long as the case, so the short ones come first
+			err = e.dropUnused(ctx)
+		}
 		if err != nil {
 			return e.smallest, err
 		}
@@ -213,6 +231,7 @@ func (e *exact) replay(faults []Fault) Case {
 	)
 	c := e.smallest
 	c.Steps = nil
+	c.IsUnprepared = true // its history is a new one anyway
 	shift := c.TimeLimit
 	for _, fault := range faults {
 		if !e.smallest.Steps[fault.Index].DuringStart {

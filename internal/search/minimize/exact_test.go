@@ -67,6 +67,45 @@ func TestACutChangesNothingBeforeTheViolation(t *testing.T) {
 	}
 }
 
+func TestShortcutsTogetherAreShorterThanTheWayToTheViolation(t *testing.T) {
+	for _, test := range []struct {
+		kill, want int
+		isLatent   bool
+	}{{kill: 22, want: 4}, {kill: 8, want: 2}, {kill: 1, want: 0}, {kill: 22, isLatent: true, want: 0}} {
+		whole := longCase(test.kill)
+		failure := failureAfterKills(whole, 1, test.isLatent)
+		shortcuts := Shortcuts(whole, *failure)
+		var total time.Duration
+		for i, c := range shortcuts {
+			total += c.TimeLimit
+			if len(c.Steps) != i+1 || c.Steps[i].Fault != "kill" || !c.IsUnprepared {
+				t.Errorf("%+v: the shortcut %d is %+v", test, i, c)
+			}
+		}
+		if len(shortcuts) != test.want || total > failure.At {
+			t.Errorf("%+v: %d shortcuts take %s", test, len(shortcuts), total)
+		}
+	}
+}
+
+func TestPolishingTriesEachKindOfChangeAtMostTwice(t *testing.T) {
+	first := Case{Nodes: 5, Concurrency: 8, Keys: 8, Rate: 100}
+	for _, test := range []struct {
+		fails      bool
+		want       Case
+		wantTrials int
+	}{{true, Case{Nodes: 3, Concurrency: 1, Keys: 1, Rate: 10}, 4}, {false, first, 8}} {
+		trials := 0
+		got, err := Polish(t.Context(), first, func(context.Context, Case) (bool, error) {
+			trials++
+			return test.fails, nil
+		})
+		if err != nil || !reflect.DeepEqual(got, test.want) || trials != test.wantTrials {
+			t.Errorf("%+v: %d trials gave %s, %v", test, trials, got, err)
+		}
+	}
+}
+
 func TestFewTrialsFindTheFaultsBeforeAViolation(t *testing.T) {
 	for _, test := range []struct {
 		kills    []int

@@ -23,6 +23,9 @@ type Case struct {
 	Keys        int
 	// Rate is the number of operations per second, or 0 for no limit.
 	Rate float64
+	// IsUnprepared is true if the nodes are prepared only for the faults of Steps, and no longer for all those of the
+	// first case. That changes the history, but can halve the cost of a trial.
+	IsUnprepared bool `json:"-"`
 }
 
 // String describes the size of the case in one line.
@@ -81,16 +84,25 @@ func WithSuspects(
 	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, withEarlierSteps, withLessTime}, finalPasses))
 }
 
-// Polish is like [Minimize] for a case that has no step to spare, and whose trials are costly. It tries each kind of
-// change only once, and begins with the load, because that makes the later trials faster.
-func Polish(ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error)) (_ Case, err error) {
+// Polish is like [Minimize] for a case that has no step to spare, and whose trials are costly. It makes each kind of
+// change at most once, and only tries its two largest reductions. It begins with the load, because that makes the
+// later trials faster.
+func Polish(ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error)) (Case, error) {
+	const maxTrials = 2
 	for _, p := range []pass{fewerNodes, lowerRates, fewerClients, fewerKeys} {
-		c, err = applyPass(ctx, c, fails, p)
-		if err != nil {
-			break
+		candidates := p(c)
+		for _, smaller := range candidates[:min(maxTrials, len(candidates))] {
+			failed, err := fails(ctx, smaller)
+			if err != nil {
+				return c, err
+			}
+			if failed {
+				c = smaller
+				break
+			}
 		}
 	}
-	return c, err
+	return c, nil
 }
 
 // reduce applies the passes in turn, and repeats them until none of them finds a smaller case that fails.

@@ -3,6 +3,7 @@ package shrink
 import (
 	"cmp"
 	"context"
+	"reflect"
 	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -13,6 +14,20 @@ import (
 )
 
 // This file has the first stages of shrinking in virtual time, where a seed repeats a history exactly.
+
+// takeShortcut returns a short case with only the last faults before the violation, and reports whether that fails.
+func (s *search) takeShortcut(ctx context.Context, c minimize.Case) (_ minimize.Case, fails bool, err error) {
+	for _, short := range minimize.Shortcuts(c, s.failure) {
+		failure, err := s.attempt(ctx, short, 0)
+		if failure != nil || err != nil {
+			return short, failure != nil, err
+		}
+		// That run says nothing about whether the test itself fails again.
+		s.result.Trials = 0
+		s.otherwise = ""
+	}
+	return c, false, nil
+}
 
 // cutOff returns a case without what follows the violation, and reports whether that fails.
 func (s *search) cutOff(ctx context.Context, c minimize.Case) (_ minimize.Case, fails bool, err error) {
@@ -48,15 +63,26 @@ func (s *search) minimizeExactly(ctx context.Context, c minimize.Case) (minimize
 	return cut, nil
 }
 
-// attempt is the [minimize.Trial] of a search.
+// seededCase has all that differs between the attempts of a search.
+type seededCase struct {
+	minimize.Case
+	seed, targets uint64
+}
+
+// attempt is the [minimize.Trial] of a search. It runs no case twice with the same seeds.
 func (s *search) attempt(ctx context.Context, c minimize.Case, attempt int) (*minimize.Failure, error) {
 	seed, targets := s.plan.Seed, s.targets
-	s.plan.Seed += uint64(attempt)
-	s.targets += uint64(attempt)
+	this := seededCase{c, seed + uint64(attempt), targets + uint64(attempt)}
+	if slices.ContainsFunc(s.passed, func(earlier seededCase) bool { return reflect.DeepEqual(earlier, this) }) {
+		return nil, nil
+	}
+	s.plan.Seed = this.seed
+	s.targets = this.targets
 	fails, err := s.failsWithin(ctx, c, 1)
 	if !fails {
 		s.plan.Seed = seed
 		s.targets = targets
+		s.passed = append(s.passed, this)
 		return nil, err
 	}
 	return new(s.failure), nil

@@ -27,8 +27,14 @@ const earlyRepetitions = 8
 
 // repeat returns a case that fails again. If a violation stopped the first run early, it tries that part before the
 // whole test, since most repetitions of a rare failure pass and so take all of their time. In virtual time
-// that part is certain to have the violation.
+// that part is certain to have the violation. Under the supervisor it is still costly, so shorter cases come first.
 func (s *search) repeat(ctx context.Context, first minimize.Case) (_ minimize.Case, fails bool, err error) {
+	if s.isSupervised && s.script == nil {
+		short, fails, err := s.takeShortcut(ctx, first)
+		if fails || err != nil {
+			return short, fails, err
+		}
+	}
 	if s.seeded && s.script == nil {
 		cut, fails, err := s.cutOff(ctx, first)
 		if fails || err != nil {
@@ -195,6 +201,9 @@ func (s *search) testOf(c minimize.Case) trial.Test {
 		t.Faults = schedule.Schedule{
 			Seed: s.targets, OutageLimit: s.outageLimit, Prepared: s.prepared, Steps: c.Steps, Script: s.script,
 		}
+	}
+	if c.IsUnprepared && s.prepared != nil {
+		t.Faults.Prepared = []string{schedule.Unprepared}
 	}
 	return t
 }

@@ -85,6 +85,7 @@ type search struct {
 
 	isSupervised bool             // the run was under the supervisor
 	failure      minimize.Failure // of the latest run that has failed
+	passed       []seededCase     // the attempts that have not failed
 }
 
 // Run shrinks the test of a run directory. It returns the smallest test so far, also if the budget is used up or
