@@ -16,10 +16,7 @@ type difference struct {
 
 var differences = []difference{
 	{reason: "timers on processor time never expire", tests: `ItimerTest.test_itimer_(prof|virtual)$`, isEndless: true},
-	{
-		reason: "computes for 10 s", isEndless: true,
-		tests: `^posix pthread_(cancel.5-2|sigmask.18-1)$|test_subprocess.ProcessTestCase.test_call_timeout$`,
-	},
+	{reason: "computes for 10 s", tests: `^posix pthread_(cancel.5-2|sigmask.18-1)$`, isEndless: true},
 	{reason: "`sigaction`, count as computation", tests: `StressTest.test_stress_modifying_handlers$`, isEndless: true},
 	// These two pass if they may take 44 s and 124 s of virtual time.
 	{reason: "a million readings of the clock cost up to 20 s", tests: `^posix clock_gettime.4-1$`, isEndless: true},

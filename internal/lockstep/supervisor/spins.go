@@ -181,9 +181,28 @@ func (w *walk) findSpin(steps int) bool {
 		return false
 	}
 	w.s.spins.lastLength[w.t.process.file] = len(found)
-	w.t.spin = &spin{state: w.t.State()}
-	w.t.SetBreakpoint()
-	return true
+	return w.setBreakpoint(len(found))
+}
+
+// setBreakpoint sets the breakpoint in a loop whose rounds have the given length, and reports whether the thread is
+// still in the same state. Some virtual machines accept a breakpoint that never stops the thread. A walk must not wait
+// for such a breakpoint, so it is tried at once. Without it, each preemption needs a look.
+func (w *walk) setBreakpoint(length int) bool {
+	t := w.t
+	state := t.State()
+	t.spin = nil
+	t.SetBreakpoint()
+	if w.step() && t.AtBreakpoint(w.status) {
+		t.spin = &spin{state: state}
+		return true
+	}
+	t.ClearBreakpoint()
+	for range length - 1 {
+		if w.isOver || !w.step() {
+			return false
+		}
+	}
+	return !w.isOver && t.State() == state
 }
 
 // findRound returns the round of a loop that changes nothing, or nil. It leaves the thread at the end of that round.

@@ -89,13 +89,13 @@ func (t *Thread) setDebugRegister(offset uintptr, value uint64) {
 	_, _, _ = unix.RawSyscall6(unix.SYS_PTRACE, unix.PTRACE_POKEUSR, uintptr(t.ID), offset, uintptr(value), 0, 0)
 }
 
-// SetBreakpoint makes the thread stop whenever it returns to its next instruction. A thread has one breakpoint, which
-// changes no memory, and which execve removes. On a machine without debug registers it has no effect.
+// SetBreakpoint makes the thread stop before its next instruction, and whenever it returns there. A thread has one
+// breakpoint, which changes no memory, and which execve removes. On a machine without debug registers it has no effect.
 func (t *Thread) SetBreakpoint() {
 	const isEnabled = 1
 	t.setDebugRegister(breakpointAddress, t.Regs.Rip)
 	t.setDebugRegister(breakpointControl, isEnabled)
-	t.Regs.Eflags |= resumeFlag
+	t.Regs.Eflags &^= resumeFlag // the kernel sets it at each stop
 	t.StoreRegs()
 }
 
