@@ -19,6 +19,12 @@ func TestThreadsPassASpinLockAtTheSameTimesInEveryRun(t *testing.T) {
 	}
 }
 
+func TestALoopThatTakesAMutexLetsAnotherThreadHaveIt(t *testing.T) {
+	if output := run(t, busy(t, "mutex")).Output; output != "seen\n" {
+		t.Error(output)
+	}
+}
+
 func TestALoopThatChangesOnlyMemoryIsNotPreempted(t *testing.T) {
 	if output := run(t, busy(t, "count in memory")).Output; output != "another thread has run: 0\n" {
 		t.Error(output)

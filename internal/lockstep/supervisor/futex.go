@@ -56,7 +56,12 @@ func (s *supervisor) futex(t *thread) bool {
 	if flags&futexPrivate == 0 {
 		s.wakeOtherProcesses(t.process, address)
 	}
-	return t.answer(s.wakeFutex(t.process, address, bits, count))
+	woken := s.wakeFutex(t.process, address, bits, count)
+	t.answer(woken)
+	if woken > 0 && t.wasPreempted {
+		return s.giveWay(t)
+	}
+	return true
 }
 
 func (s *supervisor) waitForFutex(t *thread, flags, bits uint32) bool {

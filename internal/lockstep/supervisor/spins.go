@@ -151,14 +151,26 @@ func (s *supervisor) takeInterrupt(t *thread, status unix.WaitStatus, hasStopped
 	return status, hasStopped
 }
 
+// firstSpinPause is the pause of a thread that has just begun to spin.
+const firstSpinPause = 16 * callCost
+
 // preempt makes a spinning thread wait like one that yields.
 func (s *supervisor) preempt(t *thread) {
-	const firstPause, doublings = 16 * callCost, 6
+	const doublings = 6
 	t.lookups = 0
 	s.chargeCall()
 	s.record(t, 0)
-	t.delayedUntil = max(t.delayedUntil, s.now+firstPause<<min(t.preemptions, doublings))
+	t.delayedUntil = max(t.delayedUntil, s.now+firstSpinPause<<min(t.preemptions, doublings))
 	t.preemptions++
+}
+
+// giveWay makes a spinning thread pause after a call that has woken another thread, and reports false like a handler
+// whose thread waits. A loop that takes a mutex in each round may always be preempted while it holds that mutex, so the
+// other thread could otherwise never get it.
+func (s *supervisor) giveWay(t *thread) bool {
+	t.handler = nil // the call has its result
+	t.delayedUntil = max(t.delayedUntil, s.now+firstSpinPause)
+	return false
 }
 
 // walk follows a thread one instruction at a time.

@@ -275,6 +275,7 @@ func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	if !t.isLookingUp() {
 		s.chargeCall()
 	}
+	t.wasPreempted = t.preemptions > 0
 	t.preemptions = 0
 	s.record(t, status)
 	s.observeStop(t)

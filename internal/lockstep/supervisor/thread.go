@@ -50,6 +50,8 @@ type thread struct {
 	spin *spin
 	// preemptions counts those since its last other stop.
 	preemptions int
+	// wasPreempted is true if a preemption has come directly before its latest other stop.
+	wasPreempted bool
 	// running is nil unless the thread runs its own code, in which it may be interrupted for a look.
 	running *watch
 	// isInterrupted is true while the SIGSTOP for a look is pending.

@@ -41,6 +41,28 @@ static void spin_lock(void) {
   for (int i = 0; i < 3; i++) pthread_join(threads[i], NULL);
 }
 
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+static void *set_under_mutex(void *unused) {
+  usleep(100);
+  pthread_mutex_lock(&mutex);
+  turn = 1;
+  pthread_mutex_unlock(&mutex);
+  return NULL;
+}
+
+// A loop is preempted at its lowest address. Here that is the jump to pthread_mutex_unlock, so it holds the mutex.
+static void poll_under_mutex(void) {
+  pthread_t other;
+  pthread_create(&other, NULL, set_under_mutex, NULL);
+  for (int seen = 0; !seen;) {
+    pthread_mutex_lock(&mutex);
+    seen = turn;
+    pthread_mutex_unlock(&mutex);
+  }
+  printf("seen\n");
+}
+
 static void *interrupt_soon(void *unused) {
   for (usleep(100);; usleep(100)) atomic_store(&turn, 1);
 }
@@ -111,6 +133,7 @@ int main(int count, char **arguments) {
   poller = epoll_create1(0);
   epoll_ctl(poller, EPOLL_CTL_ADD, ends[0], &event);
   if (!strcmp(name, "spin lock")) spin_lock();
+  if (!strcmp(name, "mutex")) poll_under_mutex();
   if (!strcmp(name, "count in memory")) count_in_memory();
   if (!strcmp(name, "endless count")) endless_count();
   if (!strcmp(name, "read")) poll_with(by_read);
