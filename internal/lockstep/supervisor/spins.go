@@ -62,6 +62,16 @@ func (s *supervisor) proceed(t *thread) (status unix.WaitStatus, hasStopped bool
 		t.resume(unix.PTRACE_SYSCALL)
 		return s.await(t)
 	}
+	if t.preemptions > 0 && t.nextRound != nil && t.signal == 0 {
+		walk := &walk{s: s, t: t}
+		if walk.repeatRound() {
+			s.preempt(t)
+			return 0, false
+		}
+		if walk.isOver {
+			return walk.status, walk.hasStopped
+		}
+	}
 	w := watch{looks: looks{next: firstLook}}
 	if length := s.spins.lastLength[t.process.file]; length > 0 {
 		w.looks = looks{minSteps: 4 * length}
@@ -189,32 +199,40 @@ func (w *walk) findSpin(steps int) bool {
 	defer w.t.AllowSteps()()
 	w.t.LoadRegs()
 	found := w.findRound(steps)
-	if found == nil || !w.follow(found[:found.firstState()+1]) {
+	if found == nil {
+		return false
+	}
+	end := found.firstState() + 1
+	if !w.follow(found[:end]) {
 		return false
 	}
 	w.s.spins.lastLength[w.t.process.file] = len(found)
-	return w.setBreakpoint(len(found))
+	return w.setBreakpoint(slices.Concat(found[end:], found[:end]))
 }
 
-// setBreakpoint sets the breakpoint in a loop whose rounds have the given length, and reports whether the thread is
+// repeatRound reports whether a thread that was preempted makes the same round again.
+func (w *walk) repeatRound() bool {
+	defer w.t.AllowSteps()()
+	w.t.LoadRegs()
+	return w.follow(w.t.nextRound)
+}
+
+// setBreakpoint sets the breakpoint in a loop that is about to make the given round, and reports whether the thread is
 // still in the same state. Some virtual machines accept a breakpoint that never stops the thread. A walk must not wait
-// for such a breakpoint, so it is tried at once. Without it, each preemption needs a look.
-func (w *walk) setBreakpoint(length int) bool {
+// for such a breakpoint, so it is tried at once. Without it, each later round is followed in single steps.
+func (w *walk) setBreakpoint(next round) bool {
 	t := w.t
 	state := t.State()
 	t.spin = nil
+	t.nextRound = nil
 	t.SetBreakpoint()
 	if w.step() && t.AtBreakpoint(w.status) {
 		t.spin = &spin{state: state}
 		return true
 	}
 	t.ClearBreakpoint()
-	for range length - 1 {
-		if w.isOver || !w.step() {
-			return false
-		}
-	}
-	return !w.isOver && t.State() == state
+	t.nextRound = next
+	return !w.isOver && t.State() == next[0] && w.follow(next[1:])
 }
 
 // findRound returns the round of a loop that changes nothing, or nil. It leaves the thread at the end of that round.

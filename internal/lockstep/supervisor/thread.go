@@ -48,6 +48,8 @@ type thread struct {
 
 	// spin is nil unless the thread has a breakpoint in a loop.
 	spin *spin
+	// nextRound is nil unless the machine has no breakpoints. It then has the round that follows the latest preemption.
+	nextRound round
 	// preemptions counts those since its last other stop.
 	preemptions int
 	// wasPreempted is true if a preemption has come directly before its latest other stop.
