@@ -18,7 +18,8 @@ import (
 // Real time decides only when the supervisor looks at a running thread, and a look changes nothing. The thread is
 // preempted if each round of its loop leaves its registers and all memory as they were. It then does not matter how
 // many rounds it has made, and it always stops at the same instruction, so the history does not depend on the look.
-// Single steps are slow, so that instruction then gets a breakpoint, which preempts the thread from there on.
+// Single steps are slow, so that instruction then gets a breakpoint, which preempts the thread from there on. On a
+// machine without breakpoints, the supervisor instead follows one round in single steps before each preemption.
 
 // round has the states that a thread passes in one round of a loop, one for each instruction.
 type round []tracee.State

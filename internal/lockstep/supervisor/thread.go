@@ -48,7 +48,7 @@ type thread struct {
 
 	// spin is nil unless the thread has a breakpoint in a loop.
 	spin *spin
-	// nextRound is nil unless the machine has no breakpoints. It then has the round that follows the latest preemption.
+	// nextRound is the round that the thread's latest spin repeats. It is nil if that spin has got a working breakpoint.
 	nextRound round
 	// preemptions counts those since its last other stop.
 	preemptions int

@@ -84,8 +84,8 @@ func WithSuspects(
 	return reduce(ctx, c, fails, slices.Concat([]pass{withoutSteps, withEarlierSteps, withLessTime}, finalPasses))
 }
 
-// Polish is like [Minimize] for a case that has no step to spare, and whose trials are costly. It makes each kind of
-// change at most once, and only tries its two largest reductions. It begins with the load, because that makes the
+// Polish is like [Minimize] for a case that has no step to spare, and whose trials are costly. For each kind of change
+// it tries the two largest reductions, and keeps the first that fails. It begins with the load, because that makes the
 // later trials faster.
 func Polish(ctx context.Context, c Case, fails func(ctx context.Context, c Case) (bool, error)) (Case, error) {
 	const maxTrials = 2
