@@ -232,7 +232,7 @@ func (n knownNames) check(entry known.Entry) error {
 		},
 		{"rule", entry.Rule, "there is no rule", "checker rules --list has them", n.rules},
 		{"fault", entry.Fault, "there is no fault", "checker faults lists them", n.faults},
-		{"cause", entry.Cause, "there is no cause", "docs/real-bugs.md lists them", openbugs.Causes},
+		{"cause", entry.Cause, "there is no cause", "ci/regress/README.md lists them", openbugs.Causes},
 	} {
 		if field.value == "" || slices.Contains(field.valid(), field.value) {
 			continue

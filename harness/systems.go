@@ -342,7 +342,7 @@ func (p *resolvedPlan) claimsDurability() bool {
 
 func maelstromClient(p *Plan) (systems.KV, error) {
 	if p.NodeBinary == "" {
-		return nil, invalid("node-binary", "", "want a program that implements Maelstrom's protocol (docs/maelstrom.md)")
+		return nil, invalid("node-binary", "", "want a program that implements Maelstrom's protocol (docs/histories.md)")
 	}
 	return maelstrom.Client(), nil
 }

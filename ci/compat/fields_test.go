@@ -82,7 +82,8 @@ func jsonFields(t *testing.T) []string {
 		fieldsOf[messages.Message](t, "messages.jsonl"), fieldsOf[checkers.Order](t, "check --orders"),
 		fieldsOf[results.Exploration](t, "simulate --json"), fieldsOf[[]conform.Finding](t, "conform --json"),
 		fieldsOf[[]schedule.FaultSupport](t, "doctor --json"), fieldsOf[results.Exploration](t, "explore.json"),
-		taggedFields(t, "raftnode/server", "raftnode.md"), taggedFields(t, "internal/systems/command", "client-programs.md"))
+		taggedFields(t, "raftnode/server", "raftnode/README.md", "raftnode.md"),
+		taggedFields(t, "internal/systems/command", "docs/client-programs.md", "client-programs.md"))
 	for _, evidence := range []checkers.Evidence{
 		new(checkers.Table), new(checkers.LinearizabilityEvidence), new(checkers.LeadersEvidence),
 		new(checkers.InvariantsEvidence), new(checkers.LivenessEvidence), new(checkers.FaultsEvidence),

@@ -21,7 +21,7 @@ func TestEverythingThatWasReleasedStillExists(t *testing.T) {
 	}
 	rows, err := parseWithdrawals(read(t, withdrawalsFile))
 	must(t, err)
-	steps := read(t, filepath.Join(root, "CHANGELOG.md")) + read(t, filepath.Join(root, "docs", "upgrade.md"))
+	steps := read(t, filepath.Join(root, "CHANGELOG.md"))
 	for name, surface := range surfaces {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -60,12 +60,12 @@ func callOf(node ast.Node) (function, argument string) {
 	return "", ""
 }
 
-// userDocs returns the text of the README and of the pages in docs.
+// userDocs returns the text of the README, of the pages in docs, and of the page on the reference node.
 func userDocs(t *testing.T) string {
 	pages, err := filepath.Glob(filepath.Join(root, "docs", "*.md"))
 	must(t, err)
 	var text strings.Builder
-	for _, page := range append(pages, filepath.Join(root, "README.md")) {
+	for _, page := range append(pages, filepath.Join(root, "README.md"), filepath.Join(root, "raftnode", "README.md")) {
 		text.WriteString(read(t, page))
 	}
 	return text.String()
@@ -130,9 +130,9 @@ func routes(t *testing.T) (lines []string) {
 	return lines
 }
 
-// taggedFields returns the JSON fields of the structs below a directory that a page of the docs describes. The lines name
-// that page and nothing of the source, so that packages and types can move.
-func taggedFields(t *testing.T, below, page string) (lines []string) {
+// taggedFields returns the JSON fields of the structs below a directory that a page describes. The lines begin with a
+// label and name nothing of the source, so that pages, packages and types can move.
+func taggedFields(t *testing.T, below, page, label string) (lines []string) {
 	var names []string
 	inspect(t, below, func(node ast.Node) {
 		if field, ok := node.(*ast.Field); ok {
@@ -140,8 +140,8 @@ func taggedFields(t *testing.T, below, page string) (lines []string) {
 			names = append(names, name)
 		}
 	})
-	for _, name := range promised(names, read(t, filepath.Join(root, "docs", page))) {
-		lines = append(lines, page+" ."+name)
+	for _, name := range promised(names, read(t, filepath.Join(root, page))) {
+		lines = append(lines, label+" ."+name)
 	}
 	return lines
 }

@@ -63,7 +63,7 @@ func breaches(golden string, present []string, rows []withdrawal, steps string) 
 	gone := missing(golden, present)
 	for _, row := range rows {
 		if !strings.Contains(oneLine(steps), oneLine(row.step)) {
-			report("neither CHANGELOG.md nor docs/upgrade.md has the words %q", row.step)
+			report("CHANGELOG.md lacks the words %q", row.step)
 		}
 		covered := row.coveredIn(golden)
 		before := len(gone)
@@ -96,7 +96,7 @@ func TestALineMayBeGoneOnlyWithAnUpgradeStep(t *testing.T) {
 		"a wildcard":     {rows: strings.Replace(power, " ...", "", 1) + strings.Replace(old, "run", "...", 1)},
 		"no row":         {power, `"checker run --old" was released`},
 		"another list":   {power + strings.Replace(old, "flags", "keys", 1), `"checker run --old" was released`},
-		"no step":        {power + strings.Replace(old, "Omit", "Drop", 1), "has the words"},
+		"no step":        {power + strings.Replace(old, "Omit", "Drop", 1), "lacks the words"},
 		"a needless row": {power + old + strings.Replace(old, " --old", "", 1), "is not needed"},
 		"a repeated row": {power + old + old, "is not needed"},
 		"a wide row":     {strings.Replace(power, " ...", "...", 1) + old, `also covers "checker powerful"`},

@@ -22,8 +22,8 @@ import (
 
 // slowestPages begin first, so that none of them runs alone at the end.
 var slowestPages = []string{
-	"docs/compare.md", "docs/application.md", "docs/library.md", "docs/mutants.md", "docs/reproduce.md",
-	"docs/virtual-time.md", "docs/raftnode.md", "README.md",
+	"docs/compare.md", "docs/application.md", "docs/library.md", "docs/reproduce.md",
+	"docs/virtual-time.md", "raftnode/README.md", "README.md",
 }
 
 // TestCommandsOfTheDocsWork runs the fenced sh blocks of each page in order, as one shell session in a copy of the
@@ -91,7 +91,9 @@ const (
 // docPages returns the pages whose commands must work, as paths in the repository.
 func docPages(t *testing.T) []string {
 	t.Helper()
-	pages := []string{"README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md"}
+	pages := []string{
+		"README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "raftnode/README.md", "ci/mutants/README.md",
+	}
 	docs, err := filepath.Glob(filepath.Join(repository, "docs", "*.md"))
 	if err != nil || len(docs) == 0 {
 		t.Fatalf("no pages in docs: %v", err)

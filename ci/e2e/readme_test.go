@@ -50,8 +50,8 @@ func TestTheCommandsOfTheReadmeWorkWithItsSystemFile(t *testing.T) {
 // The other commands take long, so they run only once, in the test of their guide. A night has tests of its own.
 func TestAGuideRunsEachOtherCommandOfTheReadme(t *testing.T) {
 	var guides string
-	for _, page := range []string{"clusters", "compare", "library", "reproduce"} {
-		guides += scriptOf(t, "docs/"+page+".md").run
+	for _, page := range docPages(t) {
+		guides += scriptOf(t, page).run
 	}
 	for _, line := range scriptOf(t, "README.md").skipped {
 		hasOwnTest := strings.Contains(line, readmeSystem) || strings.HasPrefix(line, "checker nightly ")

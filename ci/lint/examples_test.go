@@ -11,7 +11,7 @@ import (
 
 // The systems themselves are not installed where this test runs.
 func TestFilesOfPublicSystemsAreValidAndListed(t *testing.T) {
-	page := docTexts(t)["docs/public-rafts.md"]
+	page := docTexts(t)["docs/real-bugs.md"]
 	directories, err := filepath.Glob("../../docs/examples/systems/*")
 	if err != nil || len(directories) == 0 {
 		t.Fatalf("no examples: %v", err)
@@ -31,7 +31,7 @@ func TestFilesOfPublicSystemsAreValidAndListed(t *testing.T) {
 			}
 		}
 		if !strings.Contains(page, "(examples/systems/"+name+"/"+name+".yaml)") {
-			t.Errorf("docs/public-rafts.md has no link to the file of %s", name)
+			t.Errorf("docs/real-bugs.md has no link to the file of %s", name)
 		}
 	}
 }

@@ -13,9 +13,9 @@ import (
 
 var update = flag.Bool("update", false, "write the generated files anew")
 
-// TestTheDocsListEveryMutant compares docs/mutants.csv with the headers of the patches, from which it is generated.
-func TestTheDocsListEveryMutant(t *testing.T) {
-	const path = "../../docs/mutants.csv"
+// TestTheTableListsEveryMutant compares mutants.csv with the headers of the patches, from which it is generated.
+func TestTheTableListsEveryMutant(t *testing.T) {
+	const path = "../mutants/mutants.csv"
 	corpus, err := mutants.Load("../mutants", nil)
 	if err != nil {
 		t.Fatal(err)
@@ -42,6 +42,6 @@ func TestTheDocsListEveryMutant(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(got, want.Bytes()) {
-		t.Error("docs/mutants.csv is out of date: run go test ./ci/lint -run EveryMutant -update")
+		t.Error("ci/mutants/mutants.csv is out of date: run go test ./ci/lint -run EveryMutant -update")
 	}
 }

@@ -1,6 +1,6 @@
 // Command power measures which deliberate bugs of the reference node a search finds, and how fast. It also searches
-// the correct variants, which must raise no alarm. It runs in the root of the repository, and docs/mutants.md describes
-// it.
+// the correct variants, which must raise no alarm. It runs in the root of the repository, and ci/mutants/README.md
+// describes it.
 //
 //	go run ./ci/power [flags] [NAME ...]
 //

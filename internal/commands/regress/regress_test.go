@@ -44,9 +44,14 @@ func TestTheDocsListEveryCase(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range cases {
-		number := c.Link[strings.LastIndex(c.Link, "/")+1:]
-		if !strings.Contains(string(text), "/"+number+")") || c.Plan.SystemVersion != "" && !strings.Contains(string(text), c.Plan.SystemVersion) {
-			t.Errorf("docs/real-bugs.md lacks %s, release %s", c.Link, c.Plan.SystemVersion)
+		// Of a pseudo-version, the table has only the beginning of the commit.
+		release := c.Plan.SystemVersion[strings.LastIndex(c.Plan.SystemVersion, "-")+1:]
+		release = release[:min(len(release), 7)]
+		isListed := slices.ContainsFunc(strings.Split(string(text), "\n"), func(row string) bool {
+			return strings.HasSuffix(row, "| `"+c.Name+"` |") && strings.Contains(row, release)
+		})
+		if !isListed {
+			t.Errorf("docs/real-bugs.md lacks a row with the plan %s and the release %s", c.Name, release)
 		}
 	}
 }

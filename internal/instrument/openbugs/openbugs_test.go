@@ -62,7 +62,7 @@ func FuzzReader(f *testing.F) {
 }
 
 func TestEachCauseHasAConditionAnEntryAndARowInTheManual(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/real-bugs.md")
+	manual, err := os.ReadFile("../../../ci/regress/README.md")
 	if err != nil {
 		t.Fatal(err)
 	}

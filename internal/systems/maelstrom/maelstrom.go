@@ -2,7 +2,7 @@
 // distributed systems (https://github.com/jepsen-io/maelstrom): any binary that speaks its protocol, JSON
 // lines on standard input and output. Each node runs unchanged next to a
 // [github.com/capsize-raft/capsize/internal/systems/maelstrom/bridge], whose connections carry its messages, so that
-// faults can cut them. docs/maelstrom.md lists the corresponding workloads.
+// faults can cut them. docs/histories.md lists the corresponding workloads.
 package maelstrom
 
 import (

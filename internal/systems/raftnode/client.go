@@ -309,7 +309,7 @@ func (a answer) toError(request *http.Request, response *http.Response) error {
 	return histories.Definite(err)
 }
 
-// documented matches the errors that docs/raftnode.md lists, and the client's own. The answer to a malformed
+// documented matches the errors that raftnode/README.md lists, and the client's own. The answer to a malformed
 // request is not among them, since the client sends none. Histories of earlier releases have "never took that
 // lock".
 var documented = regexp.MustCompile(`: (503 Service Unavailable|504 Gateway Timeout|409 Conflict|410 Gone): .` +

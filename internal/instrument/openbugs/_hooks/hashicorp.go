@@ -7,7 +7,7 @@ import (
 )
 
 // The conditions do not call the library's functions for quorums and members, because a new bug in one of those would
-// then look like an open one. docs/real-bugs.md describes each bug.
+// then look like an open one. ci/regress/README.md describes each bug.
 
 // capsizeBugs is what the conditions remember of a server.
 type capsizeBugs struct {
