@@ -5,6 +5,10 @@
 //		harness.RegisterSystem("store", adapter.System)
 //		cli.Main()
 //	}
+//
+// To add a command to Capsize itself, give it a group in addCommands, and name the function that does its work in
+// work.go. A command must refuse every flag that has no effect on it, so list the unused flags of a run with
+// refuseAlways, and give each new flag a row in everyflag_test.go.
 package cli
 
 import (

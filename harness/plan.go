@@ -1,6 +1,11 @@
 // Package harness runs a test, from the plan to the verdict. [Run] starts a cluster with the system
 // under test, drives it with clients, injects faults through the nemesis, heals them, collects logs and
 // traces, and judges the history. [Judge] repeats the last step from a run directory.
+//
+// To add a built-in system to Capsize itself, list its adapter in systemsByName and in cli/lists.go, give it a row in
+// docs/systems.md and an entry in ci/nightly.yaml, and test it with "checker conform". To change a default release,
+// edit Release in the package of the system, the go.mod of its node, and the releases in
+// internal/findings/known/shipped.
 package harness
 
 import (

@@ -8,6 +8,9 @@
 // The names, values, errors and log lines of a run are untrusted: they come from a system that is being broken on
 // purpose. No writer lets them become markup, script, a link or a control sequence of a terminal. What is obviously
 // secret is masked before a result becomes a document.
+//
+// A section of a report is a function from evidence to tables, like those in evidence.go. A new type of evidence also
+// needs checkers.RegisterEvidence.
 package reports
 
 import (

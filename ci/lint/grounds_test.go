@@ -3,47 +3,46 @@ package lint
 import (
 	"go/ast"
 	"go/types"
-	"os"
-	"slices"
+	"path"
 	"strconv"
 	"strings"
 	"testing"
 )
 
-// A guess needs a row only if a control can settle it, which the source does not show.
+// A guess needs no description unless a control can settle it, which the source does not show.
 var groundOfConstructor = map[string]string{
 	"grounds.ByFact": "fact", "grounds.ByStatement": "statement", "grounds.ByControl": "control",
 }
 
-func TestTheArchitectureListsEveryExcuseThatKeepsARunValid(t *testing.T) {
-	text, err := os.ReadFile("../../ARCHITECTURE.md")
-	if err != nil {
-		t.Fatal(err)
+// tableOfExcuses is the package in which each excuse is a row with its own description.
+const tableOfExcuses = "internal/checkers/excuses"
+
+func TestAPackageDescribesEveryExcuseThatKeepsARunValid(t *testing.T) {
+	files := goFiles(t, false)
+	comments := make(map[string]string) // by directory, each on one line
+	for name, file := range files {
+		comments[path.Dir(name)] += strings.Join(strings.Fields(file.Doc.Text()), " ")
 	}
-	_, section, _ := strings.Cut(string(text), "\n## How a bug can end as valid\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	rows := strings.Split(section, "\n| ")
-	for path, file := range goFiles(t, false) {
-		ast.Inspect(file, func(node ast.Node) bool {
+	for name, file := range files {
+		for node := range ast.Preorder(file) {
 			call, isCall := node.(*ast.CallExpr)
-			if !isCall || groundOfConstructor[types.ExprString(call.Fun)] == "" {
-				return true
+			if !isCall {
+				continue
 			}
 			ground := groundOfConstructor[types.ExprString(call.Fun)]
+			if ground == "" {
+				continue
+			}
 			literal, isLiteral := call.Args[0].(*ast.BasicLit)
 			if !isLiteral {
-				t.Errorf("%s: the name of an excuse must be a string literal", path)
-				return true
+				t.Errorf("%s: the name of an excuse must be a string literal", name)
+				continue
 			}
-			name, _ := strconv.Unquote(literal.Value)
-			isListed := slices.ContainsFunc(rows, func(row string) bool {
-				cells := strings.Split(row, " | ")
-				return len(cells) > 3 && strings.Contains(cells[0], "`"+name+"`") && strings.Contains(cells[2], ground)
-			})
-			if !isListed {
-				t.Errorf("%s: ARCHITECTURE.md needs a row for the excuse `%s` with the ground %q", path, name, ground)
+			excuse, _ := strconv.Unquote(literal.Value)
+			want := " " + excuse + " (" + ground + ")"
+			if dir := path.Dir(name); dir != tableOfExcuses && !strings.Contains(comments[dir], want) {
+				t.Errorf("%s: the comment of the package must say what%s sets aside, and what limits that", name, want)
 			}
-			return true
-		})
+		}
 	}
 }

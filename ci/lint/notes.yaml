@@ -171,8 +171,8 @@
     - "verdict: answers with the %s %s"
     - "verdict: some answers"
 - allowed-by: >-
-    Each excuse names the statement of the user, the recorded fact or the control on which it rests. ARCHITECTURE.md
-    has a row for each, which another test demands, and a guess makes the run unknown.
+    Each excuse names the statement of the user, the recorded fact or the control on which it rests. The comment of
+    its package lists each, which another test demands, and a guess makes the run unknown.
   notes:
     - "lostchanges: the application accepts no further value of the"
     - "verdict: noteSetAside adds aside.Prefix + o.String()"

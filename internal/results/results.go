@@ -3,6 +3,9 @@
 //
 // A search or a night keeps its state in these types, and saves them as JSON. Later releases read that JSON, so a field
 // keeps its name and its meaning. Package reports presents the records, and this package does not import it.
+//
+// In a new record, give names and paths the tag mask:"-", and save it with rundir.WriteJSON, which masks the secrets in
+// all other fields.
 package results
 
 import (

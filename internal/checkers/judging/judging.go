@@ -2,6 +2,8 @@
 //
 // Every result that it returns has passed the table of excuses, and its findings are complete. A checker that panics
 // makes the run unknown, and does not keep the others from judging.
+//
+// Log lines that do not name their Raft group may show as many leaders of a term as there are groups.
 package judging
 
 import (

@@ -5,6 +5,8 @@
 // ext4 collects all changes to names and sizes in one running transaction of its journal. An fsync commits the whole
 // transaction, but only if its own file has a change in it (fs/ext4/fsync.c). A [Journal] tracks which files do. POSIX
 // promises less than ext4, and [DirectorySync] models that weaker promise.
+//
+// A new rule needs a case in package disktest, which all models of a disk and a real ext4 must pass.
 package journal
 
 import "maps"

@@ -5,8 +5,16 @@
 // that shows the same behaviour. Any other explanation is a guess, and makes the run unknown.
 //
 // An [Excuse] can only be made together with its ground, and it has no field for a verdict. The table of excuses uses
-// it for findings, and package aside for what a check sets aside before there is a finding. ARCHITECTURE.md lists every
-// excuse that keeps a run valid, which ci/lint enforces.
+// it for findings, and package aside for what a check sets aside before there is a finding. The comment of a package
+// lists each of its excuses that keeps a run valid, which ci/lint enforces.
+//
+// # Limits
+//
+// Reaching a limit is no ground either. A run is at best unknown if it reaches the limit of an answer, of a line of a
+// trace, of the output of a user's check, of the records of a library or a state machine, or of the search for an
+// order. The same holds if a log has too many lines that a checker looks for, if the last messages of a process are too
+// long to read whole, or if all listed findings of a checker are excused and it had more. The live checkers simply stop
+// at their limits, because the complete history is still judged.
 package grounds
 
 // Ground is what an excuse rests on. Run directories store these values.

@@ -3,6 +3,25 @@
 // [Open] reads the file once, and chooses the workload from all of its operations. If the verdict would depend on a
 // guess, it returns a [Refusal] that says what the user must state. [File.Judge] runs the checkers of the workload,
 // and reports how the file was read. Each test of a console log is a history of its own.
+//
+// # What a file may leave open
+//
+// The events count in the order of their lines, and a file is refused if sorting them by index or time would change the
+// verdict. A file without invocations does not say when its operations began, so it can be valid only for a model that
+// ignores real time. Many tests begin with registers that are 0, so a file that would be valid with that initial value
+// is unknown until the user states the value.
+//
+// A completion without an invocation, or the end of a vector that has not begun, proves that the beginning of a file is
+// missing. A log with the end of its test but not its start, or revisions of etcd that begin too high, only suggest
+// that, and make a violation unknown if a missing beginning can explain it. A high index is no evidence, because a
+// history that was split by key can begin with one too. The missing part may also have a write that timed out and took
+// effect much later. The signs of such a write are a read of a value that nobody wrote, and a skipped number of a
+// process.
+//
+// Some tests record the system's whole answer in a successful completion, even if the system has refused the request.
+// Fencing tokens, old and new values, and flags such as "swapped" are judged, and details such as a node or a latency
+// are ignored. Any other part of a result leaves the verdict unknown until a mapping explains it, unless the history
+// has a violation that does not depend on that part.
 package historyfile
 
 import (

@@ -1,6 +1,20 @@
 // Package catalog describes the built-in faults and scenarios, and plans what each step does. It registers them with
 // package schedule. Everything here is a pure function, so simulations can use it without the agent that injects faults
 // into real clusters. Package nemesis adds the injection, and documents each fault.
+//
+// # Adding a fault
+//
+//  1. Write a type with the methods About and Plan, like [Pause], and add it to the end of the list in init. Flags,
+//     checkers and reports take what they need from About. If other code must treat the fault specially, give About or
+//     its Effect a property, because ci/lint refuses new comparisons with the name of a fault.
+//  2. In package nemesis, embed it in a type with Inject and Heal, and list that in init. Inject must verify its effect
+//     and return the evidence. A fault that needs only requests to the system is instead a schedule.Procedure in
+//     internal/run/phases/faults.go.
+//  3. If the fault can exist in virtual time, set NeedsInVirtualTime, and give it a case in
+//     internal/simulation/faults/implementations.go.
+//  4. Test it in the packages of steps 2 and 3.
+//
+// A scenario is a function from a schedule.Round to steps, which scenarios.go lists.
 package catalog
 
 import (

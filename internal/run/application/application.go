@@ -2,6 +2,16 @@
 //
 // The [Workload] sends random changes and reads. When the clients have stopped, a [Comparison] records the answers of
 // the reads, and demands that no failover changes them. The checkers read what it has recorded in the history.
+//
+// # What is set aside
+//
+// A bug can hide behind each of the following excuses, so each has a limit:
+//
+//   - changing-field (control): a field also changes while the healed cluster is left alone. The verdict line names it.
+//   - node-field (fact): a field has behaved like a node's name, role, term or index. It must be the same for all keys,
+//     and no change may move it unless it is a rising index.
+//   - stated-cleanup (statement): an application with a stated retention only removes data under a new leader. The
+//     workload of package pairs still judges the values within that promise.
 package application
 
 import (

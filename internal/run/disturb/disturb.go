@@ -3,6 +3,12 @@
 // A schedule does such things too, but under load, and its next fault or write often repairs what the previous fault
 // has damaged. A [Session] takes one step at a time and runs no workload, so a check knows exactly what the cluster
 // must do after each step.
+//
+// # What is set aside
+//
+// The excuse idle-leader (fact) allows a leader to apply committed entries only with the next write. The session sends
+// that write, after which the leader must catch up. A system may also refuse a transfer, a demotion or a promotion, but
+// it must not leave a promotion, or a transfer to a node that has led, without an answer.
 package disturb
 
 import (

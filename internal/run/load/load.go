@@ -1,5 +1,9 @@
 // Package load makes the built-in workloads, and paces their operations. It takes plain values instead of a plan, so
 // that a simulator does not have to link the harness.
+//
+// To add a workload, copy package workloads/example, and list it in [Workloads], in internal/run/marks/kinds.go, among
+// the mainWorkloads of internal/systems/command, and in cli/lists.go. It also needs an example in
+// docs/client-programs.md, a test against a store with and without a bug, and an oracle in ci/oracle.
 package load
 
 import (

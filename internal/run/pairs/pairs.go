@@ -4,6 +4,11 @@
 // requests of pairs, and uses a new key for each value, so no other change can remove one. Package lostchanges finds
 // the pairs, and decides which missing values are no habit of the application. The ordinary checker of registers then
 // judges those.
+//
+// # What is set aside
+//
+// The excuse stale-read (statement) allows a stale answer to a read that is not declared as fresh. No rule about reads
+// then counts as held.
 package pairs
 
 import (

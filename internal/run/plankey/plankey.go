@@ -1,6 +1,9 @@
 // Package plankey defines the keys of a plan, which are also the flags of "checker run". Each key is one row of a
 // table, which gives its help text, its group and the kinds of test to which it applies. Code refers to a key by its
 // variable, so a misspelt key does not compile. A [Set] records which keys the user has set.
+//
+// To add a key, give plans.Plan a field with its default and its validation, and add a row here. Unless any value is
+// valid, the flag also needs a row in cli/everyflag_test.go.
 package plankey
 
 import (

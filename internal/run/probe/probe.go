@@ -8,6 +8,32 @@
 // sends its [Requests], decides whether the demand was met, and records that with [Demands]. The function
 // service.Probes later turns each unmet demand in the history into a finding. If the harness could not find out, the
 // error wraps [ErrUndecided], and the excuse of that error decides whether the run can still be valid.
+//
+// # What is set aside
+//
+// The excuse slow-progress (fact) covers a node that has not caught up but still advances when its time is over. The
+// states must still agree after healing. The excuse stale-reads-allowed (statement) lets the read of a check miss a
+// write for a while. It needs a weaker consistency model or a known stale read, and a write that stays missing is a
+// violation.
+//
+// # Adding a check
+//
+// A check is one package in internal/run/checks, and then applies to every kind of run. Package fewvoters is an
+// example.
+//
+//  1. Write the package. Its comment says what it checks, which bug that catches, and which correct behaviour it must
+//     not accuse. If it needs faults, it gets a disturb.Session instead of an Env. Declare each demand as a
+//     demands.Demand, whose key is a string literal. If an unmet demand may be harmless, return [Undecided] with the
+//     ground of the excuse. Pass any other answer that looks like a violation, and that the check drops, to
+//     [Env.SetAside].
+//  2. Run "go test ./ci/lint -run CatalogOfDemands -update", which copies the demands into the catalog by which stored
+//     runs are judged.
+//  3. Test it against the fake cluster of package probetest, with bugs for which it must fire and with correct
+//     behaviour for which it must not.
+//  4. Add it to the list in internal/run/phases/checks.go, before any check whose writes or faults would repair what it
+//     looks for. If it also acts before the faults are healed, it needs a field in phases.Run.
+//
+// A check that decides from the whole history, such as package statuses, has a checker of its own in place of step 2.
 package probe
 
 import (

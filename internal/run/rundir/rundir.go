@@ -1,6 +1,11 @@
 // Package rundir reads and writes run directories, which hold everything that is known about one run. Real runs and
 // both simulators use it, so the checkers and reports see the same files whatever made them. Directories that earlier
 // releases wrote are upgraded as they are read.
+//
+// docs/results.md describes the files for users. Among the others, inventory.json has the lengths and checksums that
+// reveal damaged files, digest.json has a summary for lists of runs, and keys.json says where the writes of a script
+// were stored. failure.json has the symptoms that a night has joined, and the variants that earlier nights have run on
+// each commit. style.css is for servers such as Jenkins, which block the styles inside a page.
 package rundir
 
 import (

@@ -4,6 +4,23 @@
 //
 // The package reads only findings and measurements, and never the evidence of a checker, so a new checker needs nothing
 // here but its registration. If it learns of something that may explain a finding, it tells the table of excuses.
+//
+// # What is set aside
+//
+// The excuse failing-followers (control) covers followers that answer with errors after healing, as they did at the
+// start. Their errors must have the same status, the verdict line says so, and an answer rule for "not the leader"
+// turns the excuse off.
+//
+// Nodes that list different members for some seconds only get a warning, and so does a quorum that stalls in a script
+// whose rule promises no progress, because no timeout has passed.
+//
+// # Adding a checker or a need
+//
+// A checker is a type in internal/checkers that implements checkers.Checker. List it in [Checkers] or among the
+// checkers of a workload, and its kinds of finding in kinds.go. A pattern by which it reads a log or an error must also
+// be in crashes.Vocabulary or launch.readersOf, so that a password which is one of its words cannot hide it.
+//
+// Something that a valid run needs is an item of the list in needs.go, with a function that says what a run lacks.
 package verdict
 
 import (

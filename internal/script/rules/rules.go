@@ -7,6 +7,15 @@
 //
 // A tail is a sequence of entries at the end of a log that are not committed. All times in the scripts are multiples of
 // the time of an election, so s.Wait(0.5) waits for half of one.
+//
+// # Adding a rule
+//
+//  1. Write its script as a function over the moves, like commitNeedsMajority, and add a [Rule] to the list of its
+//     topic. The rule must name each fault that the script injects besides partitions. Set Early if the script only
+//     waits for events, and never for a part of an election. State its situation, and pass what the script has observed
+//     of it to Confirm, before the move at which a broken system goes wrong.
+//  2. Check that it holds for the reference node, with "checker simulate --rule NAME".
+//  3. Add a bug that it finds to ci/e2e/testdata/rule-mutants.yaml, because a rule that cannot fail proves nothing.
 package rules
 
 import (

@@ -4,6 +4,12 @@
 // up to date, a promoted node that does not vote, and a returning follower that deposes the leader. It must not accuse
 // a node that recovers slowly or a system that refuses transfers, and it demands a stable leader only of a system that
 // promises one.
+//
+// # What is set aside
+//
+// The excuse election-under-overload (fact) allows a returning follower to depose the leader sometimes while the
+// machine is overloaded. Three elections in three tries are a violation even then, and one election without overload
+// leaves the run unknown.
 package absences
 
 import (

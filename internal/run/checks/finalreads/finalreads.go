@@ -3,6 +3,15 @@
 // The reads go into the history, where the checkers of the workload and of liveness judge them. They reveal lost
 // writes, replicas that have diverged, and nodes that never recover. A replica that merely lags must not be accused of
 // having lost a write, so a read that misses one is repeated until the node has had the time to catch up.
+//
+// # What is set aside
+//
+// The excuse known-missing-write (statement) lets a node keep missing a write under a model that allows stale reads. It
+// needs an entry for stale reads among the known findings, without which the run is unknown.
+//
+// A weaker model may also let the second to last write of a register come last. All nodes must then return the same
+// value, and the two writes must have overlapped. Under models weaker than parallel snapshot isolation, writes on
+// different nodes need not have overlapped, unless some node has shown their order.
 package finalreads
 
 import (

@@ -7,6 +7,31 @@
 // habits. So a missing value that the system file has not promised is first recorded as a guess, with a question for a
 // control. If a new cluster without faults loses values as fast, the guess is set aside. If it keeps them, the checker
 // of registers gets the value. In every other case the run is unknown.
+//
+// # What is set aside
+//
+// A bug can hide behind each of the following excuses, so each has a limit:
+//
+//   - values-vanish, new-values-hidden, full-application and unusual-answer (control): the application drops, hides or
+//     rejects values, or answers unusually without an effect. The control must do so about as soon. The verdict line
+//     names the excuse, no rule of Raft counts as held, and the keys retention and shown-by replace the control.
+//   - cached-answer (control): a value is on only some nodes, in an application whose cache repeats answers. The key
+//     shown-by turns this off.
+//   - declined-with-success (control): a change is lost after the success with which followers decline it without
+//     faults too. No rule counts as held.
+//   - outside-retention (statement): a lost value is too old for the stated retention. Younger values are judged, and
+//     all nodes must drop the same ones.
+//   - node-may-lag (statement): one node shows no new value, and the read is not declared as fresh.
+//   - unstated-rejection (statement): a change takes effect after a rejection for which it has no answer rule. The
+//     verdict line names the rule to add.
+//   - late-value (fact): a value appears late. It must appear on every node, and a read that is declared as fresh makes
+//     the delay a violation.
+//   - only-accepted (fact), error-in-answer (fact) and error-word (fact): a change is lost after the status 202, or
+//     after an answer with a field or a word for an error. No acknowledgement without faults may have looked the same.
+//   - delayed-effect (fact): a change takes effect only some time after an unusual answer. The value must appear, and
+//     no rule counts as held.
+//
+// A change that forms no pair is not checked, and a note names it. A run without any pair is unknown.
 package lostchanges
 
 import (

@@ -9,6 +9,12 @@
 // [Recording.Compare] says what differed when the test has ended, and [Checker] judges that.
 //
 // The additional snapshots change the course of a test, so nothing is recorded unless its plan asks for it.
+//
+// # What is set aside
+//
+// The excuse local-field (control) covers a field of the state that no result or read shows, if it differs between the
+// nodes without faults too. A warning and the verdict line name the field. The fields that the system file lists as
+// local are not compared at all.
 package machines
 
 import (

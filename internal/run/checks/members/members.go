@@ -5,6 +5,16 @@
 // that learns of a change late, or a learner that is slow but advances. It demands nothing about a node whose request
 // got no answer, because that request may take effect at any later time, and nothing of a system that declares that it
 // manages its members itself.
+//
+// # What is set aside
+//
+// The excuse learner-without-state (fact) covers a learner that reports its status but no state, so that nothing shows
+// whether it catches up. A voter without a state, or a learner without a status, leaves the run unknown.
+//
+// If a change of a member has taken more than a second, that change is judged but later changes of the member are not,
+// because the adapter may have repeated its request. A node need not list the members while faults are active. After
+// healing, a voter must list them if other followers do. A joint configuration must be left only if the system promises
+// to survive an interrupted change, but the run is unknown if a majority stays in it.
 package members
 
 import (

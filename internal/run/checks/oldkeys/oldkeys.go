@@ -3,6 +3,9 @@
 // The final reads cover only the keys that are in use at the end, or a part of those of a script, so they miss a
 // snapshot or a compaction that has dropped older data. These reads go into the history, where the checkers of the
 // workload judge them. They continue for as long as they make progress, and the run is not valid unless they finish.
+//
+// A key may be unreadable only if no update of it was acknowledged and no read has shown a value in it, because then
+// nothing can have been lost.
 package oldkeys
 
 import (

@@ -3,6 +3,9 @@
 // It catches a follower that gets no more entries, for example because it has returned with a higher term and nobody
 // tells the leader. The check injects no fault, because an election would repair such a node. It must not accuse a
 // follower that is slow, or one that learns of entries and commits only with later writes, so it keeps writing.
+//
+// The check exempts learners and witnesses. It is skipped if the system has several Raft groups or manages its members
+// itself. If such a system reports its state, a node that stays behind still leaves the run unknown.
 package rejoins
 
 import (

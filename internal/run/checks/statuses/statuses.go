@@ -5,6 +5,12 @@
 // than in the Raft paper, and neither must be accused. So a status only raises a suspicion, and the check cuts the
 // links to preserve the evidence until later statuses confirm it. [CheckIndexes] tests the meaning of the indexes on
 // the healed cluster. [Checker] reports a violation only if the history has both results.
+//
+// # What is set aside
+//
+// The excuse unconfirmed-suspicion (fact) drops a violation that one status shows and later statuses do not. The excuse
+// misread-indexes (control) drops a confirmed violation if the indexes are wrong in the healed cluster too. The verdict
+// line then says so, and the rule of that run does not count as held.
 package statuses
 
 import (

@@ -1,6 +1,9 @@
 // Package services has the services that Maelstrom provides to nodes: the key-value stores lin-kv, seq-kv and
 // lww-kv, and the timestamp oracle lin-tso (https://github.com/jepsen-io/maelstrom/blob/main/doc/services.md). A
 // node sends requests to a service as to another node.
+//
+// A service executes each request once, in the order in which the node has sent them. A killed node gets no answers to
+// its earlier requests, although they may have been executed.
 package services
 
 import (
