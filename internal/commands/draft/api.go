@@ -47,7 +47,9 @@ var (
 		`timeout_?now|heartbeat|^(send|raft|step|replicate)_?(raft)?_?(messages?|logs?)?$`)
 	adminMethod = lazy.Compile(`(?i)join|leave|peer|member|voter|learner|cluster|leader|snapshot|health|liveness|` +
 		`readiness|ping|metric|suspend|shutdown|crash|partition|isolate|internal|admin|debug|(add|remove)_?(node|server)`)
-	wordEnd = lazy.Compile(`([a-z\d])([A-Z])|([A-Z])([A-Z][a-z])`)
+	// peerMethod matches the names of calls that only some implementations of Raft have between their nodes.
+	peerMethod = lazy.Compile(`(?i)(read|commit|applied|match)_?index|quorum|campaign|catch_?up|^(forward|replicate)`)
+	wordEnd    = lazy.Compile(`([a-z\d])([A-Z])|([A-Z])([A-Z][a-z])`)
 	// readWord and changeWord match a word in the name of a method. A noun such as "list" is a verb only at its start.
 	readWord = lazy.Compile(`^(list|search|describe|count|show|view|peek|has|is|exists?)_|` +
 		`(^|_)(get|read|query|lookup|range|fetch|find|scan)_`)
@@ -138,7 +140,9 @@ func (a *api) classify() {
 	a.puts = lists.Filter(puts, func(put method) bool { return slices.ContainsFunc(gets, isBeside(put)) })
 	gets = lists.Filter(gets, func(get method) bool { return slices.ContainsFunc(puts, isBeside(get)) })
 	if !a.isStore() {
-		a.requests = lists.Filter(unary, func(m method) bool { return !isAdministrative(m) && m.Input().Fields().Len() > 0 })
+		a.requests = lists.Filter(unary, func(m method) bool {
+			return !isAdministrative(m) && !isForPeers(m) && m.Input().Fields().Len() > 0
+		})
 		a.requests = lists.Filter(a.requests, isBeside(cmp.Or(a.requests...)))
 		a.requests = a.requests[:min(len(a.requests), maxListed)]
 		return
@@ -159,6 +163,19 @@ func isRead(m method) bool {
 
 func isAdministrative(m method) bool {
 	return adminMethod.MatchString(string(m.Parent().Name() + " " + m.Name()))
+}
+
+// isForPeers reports whether the nodes seem to call a method among themselves. A term alone does not show that, because
+// the request of a client may have one too, so the method must also carry nothing of the application.
+func isForPeers(m method) bool {
+	request, answer := fieldsOf(m.Input()), fieldsOf(m.Output())
+	if peerMethod.MatchString(string(m.Name())) || request.find(protocolField) != nil {
+		return true
+	}
+	isPlumbing := func(f field) bool { return f.isPosition() || f.is(partyField) || f.is(leaderField) }
+	isOutcome := func(f field) bool { return f.Kind() == protoreflect.BoolKind || f.is(errorField) || f.isReason() }
+	return slices.ContainsFunc(slices.Concat(request, answer), field.isPosition) && lists.All(request, isPlumbing) &&
+		lists.All(answer, func(f field) bool { return isPlumbing(f) || isOutcome(f) })
 }
 
 // isBeside returns a test for the methods that belong to the same service as one.

@@ -213,3 +213,39 @@ func TestFilesAreReadAsTheirToolsReadThem(t *testing.T) {
 		"an old buf workspace": {importing + twoDirs + "\n== buf.work.yaml\ndirectories: [a]", `proto-paths: \[a\]`, ""},
 	})
 }
+
+func TestADraftMarksThePortsWithTLSAndAsksAboutCertificates(t *testing.T) {
+	with := func(variables string) string {
+		return nodesWith("image: kv, ports: [80], environment: {"+variables+"}", "")
+	}
+	const peers = "PEERS: 's1:70,s2:70,s3:70', "
+	testChoices(t, map[string]choice{
+		"secure peers": {
+			with("PEERS: 'https://s1:70,https://s2:70,https://s3:70'"),
+			`(?s)client: {number: 80}.*peer: {number: 70, peer: true, tls: true}.*confirm-tls: `, "",
+		},
+		"a secure port for clients": {
+			with(peers + "LISTEN: 'https://0.0.0.0:80'"), `client: {number: 80, tls: true}\s+peer: {number: 70, peer: true}`, "",
+		},
+		"only a certificate": {with(peers + "CERT_FILE: /etc/kv"), `confirm-tls: `, "tls: true}"},
+		"TLS is off":         {with(peers + "TLS_ENABLED: 'false'"), "", "confirm-tls|tls: true"},
+		"another server":     {with(peers + "BACKUP: 'https://backup.test:80'"), "", "confirm-tls|tls: true"},
+	})
+}
+
+func TestClientsDoNotCallTheMethodsOfPeers(t *testing.T) {
+	with := func(name, request, answer string) string {
+		return "== a.proto\nsyntax = \"proto3\"; service A { rpc Post(Text) returns (Text); rpc " + name +
+			"(In) returns (Out); }\nmessage Text { string text = 1; } message In {" + request + "} message Out {" + answer + "}"
+	}
+	const onlyPost, both = "method: A/Post", "method: A/Other"
+	testChoices(t, map[string]choice{
+		"only a term":    {with("Other", "uint32 group_id = 1; uint64 senderTerm = 2;", "bool ack = 1;"), onlyPost, both},
+		"only an index":  {with("Other", "string node = 1;", "uint64 commit_index = 1;"), onlyPost, both},
+		"an append":      {with("Other", "uint64 prev_log_index = 1; bytes data = 2;", ""), onlyPost, both},
+		"a telling name": {with("ForwardPost", "string text = 1;", ""), onlyPost, "method: A/Forward"},
+		"a search":       {with("Other", "string term = 1;", "bool found = 1;"), both, ""},
+		"a loan":         {with("Other", "int32 term = 1; int64 amount = 2;", ""), both, ""},
+		"a counter":      {with("Other", "uint32 group_id = 1;", "int64 value = 1; uint64 term = 2;"), both, ""},
+	})
+}

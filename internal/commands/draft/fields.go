@@ -44,6 +44,13 @@ var (
 	leaderValue   = lazy.Compile(`(?i)leader$`)
 	roleField     = lazy.Compile(`(?i)^(raft_?|node_?)?(role|state)$`)
 	termField     = lazy.Compile(`(?i)^(current_?|raft_?)?term$`)
+
+	// protocolField matches the arguments of Raft's own calls.
+	protocolField = lazy.Compile(`(?i)^((prev|last)_?(log|included)_?(index|term)|leader_?(commit|term)|candidate_?id)`)
+	positionField = lazy.Compile(`(?i:(^|_)term$|^(read|commit|applied|match|next|log|last)\w*index$)|[a-z]Term$`)
+	// partyField matches the fields that say which node or group a message is from or for.
+	partyField = lazy.Compile(`(?i)^(from|to|(raft_?)?(group|shard|region|cluster|node|peer|server|replica|sender|` +
+		`follower|source|target)_?(id|addr|address)?)$`)
 )
 
 // fieldsOf returns the fields of a message, and then those of the messages directly within it.
@@ -71,6 +78,11 @@ func fieldsOf(message protoreflect.MessageDescriptor) fields {
 func (f field) isScalar() bool { return f.Message() == nil && !f.IsList() }
 
 func (f field) is(name *lazy.Regexp) bool { return name.MatchString(string(f.Name())) }
+
+// isPosition reports whether a field is a term or an index of Raft's log. The term of a search is a text.
+func (f field) isPosition() bool {
+	return f.isScalar() && f.is(positionField) && f.Kind() != protoreflect.StringKind
+}
 
 // find returns the first scalar field with such a name and, if any are given, one of the kinds. It may return nil.
 func (list fields) find(name *lazy.Regexp, kinds ...protoreflect.Kind) *field {

@@ -25,6 +25,8 @@ type port struct {
 	// isDialed is true if a node has the address of another one's port.
 	isDialed    bool
 	isPublished bool
+	// hasTLS is true if an address with this port has a scheme such as https.
+	hasTLS bool
 	// candidates are the numbers that the port for clients may have, if it is unknown.
 	candidates []string
 }
@@ -45,6 +47,12 @@ var (
 	sideWord     = lazy.Compile(`(?i)metric|prom|debug|pprof|jmx|jdwp|monitor|admin|dashboard`)
 	foreignWord  = lazy.Compile(`(?i)redis|postgres|mysql|mongo|jaeger|otel|smtp|(ex|re|sup|trans|im)port\W*$`)
 	announceWord = lazy.Compile(`(?i)public|advertise|external`)
+
+	// secureAddress matches an address whose scheme needs TLS. Its group is the host with the port.
+	secureAddress = lazy.Compile(`(?i)\b(?:https|grpcs|wss|tls|ssl)://((?:\[::\]|[\w.-]*):\d{2,5})\b`)
+	tlsWord       = lazy.Compile(`(?i)(^|[^a-z])(m?tls|ssl)|cert(ificate|file|s?([^a-z]|$))|keystore|\.(crt|pem)\b`)
+	// turnsOff matches a line that switches something off.
+	turnsOff = lazy.Compile(`(?i)[=:\x00 ]["']?(false|off|no|none|0)["',\s]*$|disable|\bno[_-]?(tls|ssl)`)
 )
 
 // findPorts finds and names the ports of the nodes. The port for clients comes first, and has the number 0 if it is
@@ -123,6 +131,7 @@ func (p *port) merge(mention *port) {
 	p.words += mention.words
 	p.isDialed = p.isDialed || mention.isDialed
 	p.isPublished = p.isPublished || mention.isPublished
+	p.hasTLS = p.hasTLS || mention.hasTLS
 }
 
 // mentions lists the ports of one source. The nth port of each node is taken to have the same purpose.
@@ -183,8 +192,11 @@ func (c *cluster) portsIn(s setting) []*port {
 			if o.owner != node {
 				p := dialed.add(o.owner, o.number)
 				p.isDialed = p.isDialed || !announceWord.MatchString(s.name)
+				p.hasTLS = p.hasTLS || o.hasTLS
 			} else if !slices.ContainsFunc(found, isInList) {
-				own.add(node, o.number).words += " " + o.label
+				p := own.add(node, o.number)
+				p.words += " " + o.label
+				p.hasTLS = p.hasTLS || o.hasTLS
 			}
 		}
 	}
@@ -195,6 +207,7 @@ func (c *cluster) portsIn(s setting) []*port {
 type occurrence struct {
 	owner, number int
 	label         string
+	hasTLS        bool
 }
 
 // occurrencesIn returns the ports in the text of a node.
@@ -205,6 +218,7 @@ func (c *cluster) occurrencesIn(node int, text string) (found []occurrence) {
 	lastHostAt := 0
 	var label string
 	hasOneLoopback := len(loopback.FindAllString(text, 2)) == 1
+	secure := lists.Map(secureAddress.FindAllStringSubmatch(text, maxSettings), func(m []string) string { return m[1] })
 	for i, parts := range portMention.FindAllStringSubmatch(text, maxSettingBytes) {
 		name, host, word := parts[1], parts[3], parts[5]
 		owner, isNode := c.Hosts[host+word]
@@ -225,7 +239,7 @@ func (c *cluster) occurrencesIn(node int, text string) (found []occurrence) {
 		isOwn := slices.Contains(wildcardHosts, host) || hasOneLoopback && loopback.MatchString(parts[0])
 		number, _ := strconv.Atoi(parts[2] + parts[4]) // A word has no number.
 		if number > 0 && (isNode || isOwn) && !foreignWord.MatchString(label) && len(found) < maxSettings {
-			found = append(found, occurrence{owner, number, label})
+			found = append(found, occurrence{owner, number, label, slices.Contains(secure, parts[0])})
 		}
 	}
 	return found
@@ -292,9 +306,27 @@ func (w *writer) writePorts(c *cluster, ports []*port) {
 		if p.servesPeers() || p == peer {
 			number += ", peer: true"
 		}
+		if p.hasTLS {
+			number += ", tls: true"
+		}
 		if w.hasServer || !p.isDialed && (p.Name != "client" || p == peer) {
 			w.assume("ports", "the key ports is right about which port serves clients and which serve peers")
 		}
 		w.line("  %s: {number: %s}", p.Name, number)
 	}
+	// A certificate does not show which ports use it, and the clients of a run trust only the authority of that run.
+	if slices.ContainsFunc(ports, func(p *port) bool { return p.hasTLS }) || slices.ContainsFunc(c.settings(), mayUseTLS) {
+		w.assume("tls", "each port with TLS has tls: true, and the nodes then use the files .TLS.Cert, .TLS.Key and .TLS.CA")
+	}
+}
+
+// mayUseTLS reports whether a setting has a line about TLS or certificates that does not switch them off.
+func mayUseTLS(s setting) bool {
+	for line := range strings.Lines(strings.Join(s.texts, "\n")) {
+		isComment := strings.HasPrefix(strings.TrimSpace(line), "#")
+		if !isComment && tlsWord.MatchString(line) && !turnsOff.MatchString(line) {
+			return true
+		}
+	}
+	return false
 }
