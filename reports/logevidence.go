@@ -33,7 +33,8 @@ const (
 )
 
 // logQuotes returns what the files of the nodes say about the failure of a masked run: the exceptions that nodes have
-// survived, what a node that crashed at its start had restored, and what the nodes repeated during a stall.
+// survived, what a node that crashed at its start had restored, the last line of a node that hangs, and what the nodes
+// repeated during a stall.
 func (r *Run) logQuotes() []logQuote {
 	if r.Verdict != string(checkers.Invalid) {
 		return nil
@@ -49,7 +50,49 @@ func (r *Run) logQuotes() []logQuote {
 	if f.Exit != nil {
 		return append(quotes, files.restoredBefore(*f.Exit)...)
 	}
-	return slices.Concat(quotes, files.repeatedLines(stall), files.stallMessages(stall))
+	repeated := files.repeatedLines(stall)
+	last := files.lastWords(stall)
+	if last.Line != "" && !slices.ContainsFunc(repeated, func(q logQuote) bool { return q.Line == last.Line }) {
+		quotes = append(quotes, last)
+	}
+	return slices.Concat(quotes, repeated, files.stallMessages(stall))
+}
+
+// lastWords quotes the last line that a node which hangs has logged by the end of a stall. Its Line is empty if no node
+// hangs, or if that node has logged nothing.
+func (f *nodeFiles) lastWords(s stall) logQuote {
+	isAnswer := func(e histories.Event) bool { return e.Status != nil && e.Status.Up }
+	if !slices.ContainsFunc(f.run.History, isAnswer) && len(s.nodes) > 1 { // Nothing shows whether any of them hangs.
+		return logQuote{}
+	}
+	for _, node := range s.nodes {
+		if f.run.timeline().StatusAt(node, s.to).Up {
+			continue
+		}
+		for _, line := range slices.Backward(f.linesBetween(node, -time.Hour, s.to)) {
+			if text := quoteOf(line); text != "" {
+				return logQuote{fmt.Sprintf("The last line that %s had logged by %s was", node, clock(s.to)), text}
+			}
+		}
+	}
+	return logQuote{}
+}
+
+// LastWords returns the last line in the log of a node that hangs, if that is the failure of an invalid run. Otherwise
+// it returns "".
+func (r *Run) LastWords() string {
+	r = r.masked()
+	if r.Verdict != string(checkers.Invalid) {
+		return ""
+	}
+	f := r.firstFinding(r.deciding())
+	stall, isStall := r.wholeStall(f)
+	if f.Exit != nil || !isStall {
+		return ""
+	}
+	files := newNodeFiles(r)
+	defer files.close()
+	return files.lastWords(stall).Line
 }
 
 // survivedExceptions quotes the first exception in the log of each node, unless its process has exited with it. No

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -53,6 +54,32 @@ func TestALineThatIsNoErrorIsQuotedOnlyIfItIsPeculiarToTheStall(t *testing.T) {
 	got := lists.Join(quotes, "; ", func(q logQuote) string { return q.Line })
 	if want := "INFO ignored the vote request 59; INFO got 2 rejections"; got != want {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestOnlyANodeThatHangsIsQuotedWithItsLastLine(t *testing.T) {
+	log := logged(time.Second, "INFO starting") + logged(2*time.Second, "INFO not loading snapshot 7") +
+		logged(7*time.Second, "INFO terminated")
+	status := func(node string, isUp bool) histories.Event {
+		return histories.Event{Process: histories.Observer, Type: histories.Info, Node: node, Status: &histories.Status{Up: isUp}}
+	}
+	for name, c := range map[string]struct {
+		statuses []histories.Event
+		nodes    []string
+		want     string
+	}{
+		"it answers no poll":       {[]histories.Event{status("n1", true), status("n2", false)}, []string{"n1", "n2"}, "INFO not loading snapshot 7"},
+		"it answers polls":         {[]histories.Event{status("n1", true), status("n2", true)}, []string{"n2"}, ""},
+		"it alone does not serve":  {nil, []string{"n2"}, "INFO not loading snapshot 7"},
+		"a quorum does not either": {nil, []string{"n1", "n2"}, ""},
+	} {
+		r := withFiles(t, validRun(100), map[string]string{"n2": log}, nil)
+		r.History = append(c.statuses, histories.Event{Time: 8 * time.Second, Process: histories.Observer})
+		files := newNodeFiles(r.masked())
+		if got := files.lastWords(stall{3 * time.Second, 6 * time.Second, c.nodes}).Line; got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+		files.close()
 	}
 }
 

@@ -3,10 +3,12 @@ package search
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -31,7 +33,9 @@ func inspectFailure(o *trial.Outcome, failure results.Failure) scriptFailure {
 		Rule:      failure.Rule,
 		Symptom:   failure.Kind,
 		Exit:      failure.Cause,
-		Mechanism: cause.Mechanism}
+		LastWords: strings.Join(loglines.Words(o.Run.LastWords()), " "),
+		Mechanism: cause.Mechanism,
+	}
 	at := trial.ViolationTime(o)
 	if cause.Checker == new(traces.Invariants).Name() { // A trace shows the damage before any client can.
 		at = min(at, cause.At)

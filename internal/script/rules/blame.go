@@ -25,6 +25,8 @@ type Failure struct {
 	Symptom string
 	// Exit is the message with which a node has exited, or "" if none has.
 	Exit string
+	// LastWords has the words of the last line that a node has logged before it hung, or "" if none has hung.
+	LastWords string
 	// Mechanism is the way in which the bug has done its harm, or "" if the run does not show that.
 	Mechanism evidence.Mechanism
 	// Circumstances are what the run had done to the cluster, as in [CircumstancesAt].
@@ -226,10 +228,14 @@ func (f Failure) explains(other Failure) bool {
 		return !slices.Contains(other.Circumstances, circumstance)
 	})
 	haveMechanisms := f.Mechanism != "" && other.Mechanism != ""
-	// The cases go from the strongest evidence to the weakest: the exits, the mechanisms, and at last the symptoms.
+	// The cases go from the strongest evidence to the weakest: the exits, the last words of a node that hangs, the
+	// mechanisms, and at last the symptoms.
 	switch {
 	case f.Exit != "" || other.Exit != "":
 		return f.Exit == other.Exit
+	case f.LastWords != "" && f.LastWords == other.LastWords:
+		// The nodes hang at the same place, by whichever way their scripts have led them there.
+		return true
 	case other.yieldsTo(f):
 		// f shows the same bug under the rule that exists to prevent it, so f need not be simpler.
 		return true

@@ -34,6 +34,9 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 	exit.Exit = "bad record"
 	otherExit := lostWrite("snapshot-is-durable", "", "kill", "snapshot")
 	otherExit.Exit = "bad snapshot"
+	hang := func(rule, lastWords, circumstance string) Failure {
+		return Failure{Rule: rule, Symptom: "no-recovery", LastWords: lastWords, Circumstances: []string{circumstance}}
+	}
 	for name, c := range map[string]struct {
 		failures []Failure
 		// want has for each bug the rule that is shown and the rules whose failures it explains, joined by plus signs.
@@ -68,6 +71,14 @@ func TestEachBugIsDescribedOnceByItsSimplestScript(t *testing.T) {
 			[]Failure{exit, lostWrite("lost-append", "")}, []string{"lost-append", "torn-write"},
 		},
 		"the exits differ": {[]Failure{exit, otherExit}, []string{"torn-write", "snapshot-is-durable"}},
+		"nodes hang after the same line": {
+			[]Failure{hang("failed-sync", "not loading", "disk"), hang("torn-write", "not loading", "kill")},
+			[]string{"failed-sync+torn-write"},
+		},
+		"nodes hang after different lines": {
+			[]Failure{hang("failed-sync", "not loading", "disk"), hang("torn-write", "waiting for a lock", "kill")},
+			[]string{"failed-sync", "torn-write"},
+		},
 		"the mechanisms differ": {
 			[]Failure{lostWrite("late-append", evidence.EntryRemoved), lostWrite("log-is-repaired", evidence.NotApplied)},
 			[]string{"late-append", "log-is-repaired"},
