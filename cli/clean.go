@@ -34,7 +34,7 @@ runs, and data that --keep-data kept remain.
 With --max-size it also limits the size of all results. First the oldest valid
 runs lose everything but their reports. Then runs are deleted, valid ones first.
 A run with a file called "keep" in its directory remains complete.`,
-		Args: cobra.NoArgs,
+		Args: cobra.NoArgs, Annotations: map[string]string{takesAnyCluster: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("hosts") && !cmd.Flags().Changed("cluster") {
 				if err := cmd.Flags().Set("cluster", "ssh"); err != nil {

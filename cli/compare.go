@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/commands/compare"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -101,7 +102,8 @@ func completeComparison(cmd *cobra.Command, systems []string, o *compare.Options
 		}
 		printWarnings(cmd, &plans[i])
 	}
-	return checkPlatform(cmd, plans[0].Cluster)
+	clusters := lists.Map(plans, func(p harness.Plan) string { return p.Cluster })
+	return cmp.Or(refuseForOtherClusters(cmd, clusters...), checkPlatform(cmd, clusters[0]))
 }
 
 // showComparison saves and prints the result of a comparison.
@@ -116,6 +118,6 @@ func showComparison(cmd *cobra.Command, runs string, comparison *results.Compari
 	if err := reports.WriteText(cmd.OutOrStdout(), comparison, coloured(cmd.OutOrStdout())); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  report  %s\n  rerun   %s\n", path, comparison.Command)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\n  rerun   %s\n  report  %s\n", comparison.Command, path)
 	return err
 }

@@ -99,6 +99,9 @@ func resolve(cmd *cobra.Command, adjustments ...func(*harness.Plan, *sources) er
 	if err := harness.Validate(&plan); err != nil {
 		return harness.Plan{}, from.withOrigin(err)
 	}
+	if err := refuseForOtherClusters(cmd, plan.Cluster); err != nil {
+		return harness.Plan{}, err
+	}
 	printWarnings(cmd, &plan)
 	// A file may be a saved plan, which lists the default faults although nobody has asked for them.
 	if from.origin(plankey.Nemesis) > byFile && cmd.Annotations[requiresFaults] != "" {
@@ -513,7 +516,7 @@ func newConfig() *cobra.Command {
 		Long: `Print the configuration that "checker run" would use, as YAML for --config.
 Flags override CAPSIZE_* environment variables, which override capsize.yaml,
 which overrides the defaults.`,
-		Args: cobra.NoArgs, Annotations: map[string]string{staggersFaults: "true"},
+		Args: cobra.NoArgs, Annotations: map[string]string{staggersFaults: "true", takesAnyCluster: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)
 			if err != nil {

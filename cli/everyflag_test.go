@@ -65,6 +65,8 @@ type flagRow struct {
 
 const (
 	onWorker    = "--workers=2"
+	onHosts     = "--cluster=ssh --hosts=a,b,c"
+	onPods      = "--cluster=kubernetes"
 	withCI      = "--ci=gitlab --repository=https://example.org/capsize"
 	webhookHere = "WEBHOOK"
 )
@@ -85,12 +87,19 @@ var flagRows = map[string]flagRow{
 	"node-env":            {value: "MODE=fast"},
 	"cluster":             {value: "docker"},
 	"base-port":           {value: "21000"},
-	"probe-port":          {value: "21000"},
+	"probe-port":          {value: "21000", with: "--cluster=docker"},
+	"image":               {value: "other", with: "--cluster=docker"},
+	"ssh-key":             {value: "other", with: onHosts},
+	"ssh-known-hosts":     {value: "other", with: onHosts},
+	"ssh-config":          {value: "other", with: onHosts},
+	"kube-context":        {value: "other", with: onPods},
+	"kube-namespace":      {value: "other", with: onPods},
+	"kube-storage-class":  {value: "other", with: onPods},
 	"hosts":               {value: "other,b,c", shows: `plan.hosts=other`, with: "--cluster=ssh"},
 	"node-args":           {value: "--snapshot-entries=7"},
 	"op-timeout":          {value: "7s"},
 	"compare settings":    {value: "size=2"},
-	"kube-privileges":     {value: "network"},
+	"kube-privileges":     {value: "network", with: onPods},
 	"link-delay":          {value: "7ms"},
 	"workload":            {value: "bank"},
 	"load":                {value: "ramp"},
@@ -376,9 +385,7 @@ func (b *flagBench) try(command, form, flag string, row flagRow) (hasArrived boo
 
 // unseenIn has the flags whose effects cannot show in one of the forms.
 var unseenIn = map[string][]string{
-	"simulate --config=virtual.yaml":     {"parallel"}, // It applies to the variants of a failure, as rerun_test.go shows.
-	"nightly --search":                   {"collect"},  // A night without workers always collects.
-	"nightly --search --cluster=virtual": {"collect"},
+	"simulate --config=virtual.yaml": {"parallel"}, // It applies to the variants of a failure, as rerun_test.go shows.
 }
 
 func TestEachFlagOfEachCommandHasItsEffectOrIsRefused(t *testing.T) {
@@ -406,6 +413,36 @@ func (b *flagBench) tryAll(cmd *cobra.Command, command string) {
 			b.t.Errorf("the help of %s has --%s, but it has had no effect", command, flag.Name)
 		}
 	})
+}
+
+func TestTheFlagOfAnotherClusterIsRefusedButItsKeyIsNot(t *testing.T) {
+	b := newFlagBench(t)
+	t.Setenv("CAPSIZE_KUBE_CONTEXT", "other")
+	if err := os.WriteFile("every.yaml", []byte("image: other\nssh-key: other\nprobe-port: 21000"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for line, refused := range map[string]string{
+		"run --image=other":                                "--image",
+		"run --cluster=docker --base-port=21000":           "--base-port",
+		"rules --cluster=docker --ssh-key=other":           "--ssh-key",
+		"doctor --kube-namespace=other":                    "--kube-namespace",
+		"conform --ssh-config=other":                       "--ssh-config",
+		"compare raftnode raftnode --image=other":          "--image",
+		"explore --workers=2 --kube-privileges=restricted": "--kube-privileges",
+		"nightly --search --kube-context=other":            "--kube-context",
+		"nightly --search --collect":                       "--collect",
+		"nightly matrix.yaml --collect":                    "--collect",
+		"run --config=every.yaml":                          "",
+		"run --cluster=docker --image=other":               "",
+		"explore --workers=2 --image=other":                "",
+		"config --ssh-key=other":                           "",
+		"clean --kube-namespace=other":                     "",
+	} {
+		_, refusal := b.call(line, false)
+		if (refusal == "") != (refused == "") || refused != "" && !strings.HasPrefix(refusal, refused+" has no effect") {
+			t.Errorf("checker %s: the refusal is %q, want one of %q", line, refusal, refused)
+		}
+	}
 }
 
 func must[T any](value T, err error) T {

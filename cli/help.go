@@ -14,14 +14,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 )
 
-// maxHelpFlags is the number of flags that --help lists at most. A command with more lists only the commonFlags.
+// maxHelpFlags is the number of flags that --help lists at most. A command with more lists only the commonFlags, and
+// the flags of its examples.
 const maxHelpFlags = 20
 
 // commonFlags are those that most people need.
 var commonFlags = []string{
-	"system", "settings", "cluster", "nodes", "hosts", "workload", "rate", "nemesis", "schedule",
-	"time-limit", "seed", "config", "budget", "seeds", "collect", "parallel", "repeat", "only", "list",
-	"resume", "json", "quiet", "help", helpAll,
+	"system", "cluster", "nodes", "workload", "rate", "nemesis", "schedule", "time-limit", "seed", "config", "known",
+	"budget", "parallel", "list", "json", "quiet", "help", helpAll,
 }
 
 const helpAll = "help-all"
@@ -65,7 +65,10 @@ func usageText(cmd *cobra.Command, width int) string {
 	flags := usedFlags(cmd)
 	shown := flags
 	if !all && len(flags) > maxHelpFlags {
-		shown = lists.Filter(flags, func(f *pflag.Flag) bool { return slices.Contains(commonFlags, f.Name) })
+		inExamples := strings.Fields(cmd.Example)
+		shown = lists.Filter(flags, func(f *pflag.Flag) bool {
+			return slices.Contains(commonFlags, f.Name) || slices.Contains(inExamples, "--"+f.Name)
+		})
 	}
 	own, groups := groupFlags(cmd, slices.DeleteFunc(slices.Clone(shown), isShared))
 	section("Flags", describeFlags(own, width))

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,35 @@ func TestTheHelpShowsFewFlagsAndHelpAllEveryOne(t *testing.T) {
 	}
 	if help := printed(t, "--help"); strings.Contains(help, developGroup) {
 		t.Errorf("the help lists the commands for developing Capsize:\n%s", help)
+	}
+}
+
+func TestTheShortHelpListsTheFlagsOfItsExamplesButNoSettingOfASearch(t *testing.T) {
+	ofSearch := strings.Fields("stagger swarm overtime outage-limit optional-faults extra-clients probe-each-node " +
+		"ignore-indexes load idle key-distribution system-file agent-binary")
+	flagWord := regexp.MustCompile(` --([a-z][a-z-]*)`)
+	examined := 0
+	for queue := newRoot(new(harness.Status)).Commands(); len(queue) > 0; queue = queue[1:] {
+		queue = append(queue, queue[0].Commands()...)
+		command := strings.TrimPrefix(queue[0].CommandPath(), "checker ")
+		help := printed(t, command+" --help")
+		lists := func(flag string) bool {
+			return regexp.MustCompile(`(?m)^  (-\w,|   ) --` + flag + `\s`).MatchString(help)
+		}
+		for _, example := range regexp.MustCompile(`(?m)^ +checker `+command+` .*`).FindAllString(help, -1) {
+			for _, found := range flagWord.FindAllStringSubmatch(example, -1) {
+				examined++
+				if !lists(found[1]) {
+					t.Errorf("the help of %s lacks the flag --%s of its example", command, found[1])
+				}
+			}
+		}
+		if at := slices.IndexFunc(ofSearch, lists); at >= 0 {
+			t.Errorf("the help of %s lists --%s", command, ofSearch[at])
+		}
+	}
+	if examined == 0 {
+		t.Error("no example was found")
 	}
 }
 

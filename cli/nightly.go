@@ -54,22 +54,22 @@ new, still there or gone. It looks for the commit of each new failure.
 The results are in <runs>/nightly/<time>: index.html, junit.xml, summary.md and
 nightly.json. They have each failure as soon as it is found.
 
-  checker nightly --search --system mine.yaml --budget 1h
+Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
+earlier failure is gone. Quarantined tests are ignored.`
+
+const nightlyExamples = `  checker nightly --search --system mine.yaml --budget 1h
   checker nightly matrix.yaml --only 'etcd-*' --budget 1h
   checker nightly matrix.yaml --resume
   checker nightly matrix.yaml --shard 3/10
-  checker nightly merge part-*/runs    # when all shards have run
-
-Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
-earlier failure is gone. Quarantined tests are ignored.`
+  checker nightly merge part-*/runs    # when all shards have run`
 
 func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	flags := nightFlags{workers: workerOptions{pod: pod}}
 	cmd := &cobra.Command{
 		Use:   "nightly [MATRIX]",
 		Short: "Run a night of tests, and say which failures are new",
-		Long:  nightlyHelp,
-		Args:  cobra.MaximumNArgs(1),
+		Long:  nightlyHelp, Example: nightlyExamples,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			// A night has its own defaults for these keys, so it takes them only from the flags.
 			flags.seed, _ = cmd.Flags().GetUint64(plankey.Seed.Name)
@@ -227,6 +227,11 @@ func matrixOfSystem(system string) (*nightly.Matrix, error) {
 }
 
 func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
+	if flags.workers.count == 0 && flags.workers.pod == nil {
+		if err := refuse(cmd, "without --workers, because such a night always continues", "collect"); err != nil {
+			return nil, err
+		}
+	}
 	matrix, err := chooseMatrix(cmd, args, flags.search)
 	if err != nil {
 		return nil, err

@@ -51,6 +51,41 @@ func refuseInVirtualTime(cmd *cobra.Command, plan *harness.Plan) error {
 	return refuse(cmd, "in virtual time", plankey.Names(unused...)...)
 }
 
+// clustersOfKeys has the kinds of real cluster that use a key, if not all of them do. The key hosts is missing, because
+// a plan that has it is valid only with ssh.
+var clustersOfKeys = map[*plankey.Key][]string{
+	plankey.BasePort:         {"local", "netns"},
+	plankey.ProbePort:        {"netns", "docker", "ssh", "kubernetes"},
+	plankey.Image:            {"docker", "kubernetes"},
+	plankey.SSHKey:           {"ssh"},
+	plankey.SSHKnownHosts:    {"ssh"},
+	plankey.SSHConfig:        {"ssh"},
+	plankey.KubeContext:      {"kubernetes"},
+	plankey.KubeNamespace:    {"kubernetes"},
+	plankey.KubePrivileges:   {"kubernetes"},
+	plankey.KubeStorageClass: {"kubernetes"},
+}
+
+// refuseForOtherClusters refuses the flags that none of some kinds of real cluster uses.
+func refuseForOtherClusters(cmd *cobra.Command, clusters ...string) error {
+	if cmd.Annotations[takesAnyCluster] != "" || slices.Contains(clusters, plans.Virtual) {
+		return nil
+	}
+	for _, key := range plankey.In(plankey.ClusterGroup) {
+		users, isRestricted := clustersOfKeys[key]
+		isUsed := slices.ContainsFunc(clusters, func(cluster string) bool { return slices.Contains(users, cluster) })
+		placesWorkers := hasWorkers(cmd) && slices.Contains(clusterKeys, key.Name)
+		if isRestricted && !isUsed && !placesWorkers && cmd.Flags().Changed(key.Name) {
+			return &harness.UsageError{Reason: fmt.Sprintf("--%s has no effect on the cluster %s: omit it, or use --cluster %s",
+				key.Name, clusters[0], strings.Join(users, " or "))}
+		}
+	}
+	return nil
+}
+
+// takesAnyCluster annotates a command that uses the flags of a cluster although its plan has another one.
+const takesAnyCluster = "takes-any-cluster"
+
 // selectingFlags are the flags that choose what is tested or checked. Any other flag may be empty, so that a script can
 // pass an optional one, such as --notify or --node-args.
 var selectingFlags = []string{
