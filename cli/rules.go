@@ -23,7 +23,8 @@ func newRules(status *harness.Status) *cobra.Command {
 		Short: "Test a Raft against each rule of the paper",
 		Long: `Run a short script for each rule of Raft, which leads the cluster into the
 situation for which the rule exists, and print a checklist. Each rule ends as
-held, violated, not reached or not applicable. See docs/rules.md.
+held, violated, not reached or not applicable, or as unconfirmed if Capsize
+cannot see whether its situation occurred. See docs/rules.md.
 
 The scripts choose the nodes, the operations and the faults. With --cluster
 virtual, the system runs in virtual time.

@@ -96,17 +96,25 @@ func runTest(
 	*status = judgement.Status
 	notifyResult(cmd, to, report)
 	defer reportToGitHub(cmd, report)
+	// A saved plan gets no suggestion, because it is a repetition.
+	if judgement.Status == harness.StatusValid && !isQuiet(cmd) && !cmd.Flags().Changed("config") {
+		report.Next = suggestNext(&plan)
+	}
 	if err := show(cmd, judgement, report); err != nil {
 		return err
 	}
 	compareWithRelease(cmd, report)
-	return suggestNext(cmd, judgement, &plan)
+	return nil
 }
 
 func runOnce(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
 	mentionServe(cmd, plan.Runs, plan.TimeLimit)
 	progress := progressTo(cmd, textOutput(cmd))
-	return harnessRun(cmd.Context(), plan, progress, isTerminal(progress))
+	judgement, report, err := harnessRun(cmd.Context(), plan, progress, isTerminal(progress))
+	if err == nil {
+		fmt.Fprintln(progress) // An empty line separates the progress from the result.
+	}
+	return judgement, report, err
 }
 
 func newCheck(status *harness.Status) *cobra.Command {
@@ -233,6 +241,11 @@ func newDirCommand(
 			if judges {
 				defer reportToGitHub(cmd, report)
 			}
+			// Without an argument, the user does not know which run this is.
+			if report.Dir != "" && !wantsJSON(cmd) && !isQuiet(cmd) {
+				fmt.Fprintln(cmd.OutOrStdout(), mask.Lines(fmt.Sprintf("%s is a test of %s on %s (seed %d)\n", report.Dir,
+					report.System, words.Plural(len(report.Nodes), "node"), report.Seed)))
+			}
 			return show(cmd, judgement, report)
 		},
 	}
@@ -302,11 +315,8 @@ func printReport[R reports.Tested](cmd *cobra.Command, result R) error {
 	return printResult(out, text.String())
 }
 
-// suggestNext ends a valid run with the command to try next. A saved plan has none, because it is a repetition.
-func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness.Plan) error {
-	if judgement.Status != harness.StatusValid || wantsJSON(cmd) || isQuiet(cmd) || cmd.Flags().Changed("config") {
-		return nil
-	}
+// suggestNext returns the command to try after a valid run, with its purpose as a comment.
+func suggestNext(plan *harness.Plan) string {
 	next, purpose := self.Command()+" rules", "a short test for each rule of Raft"
 	if !marks.In(plan.DefaultWorkload(), systems.Queues{}).CanFind() { // no rule applies
 		next, purpose = self.Command()+" explore", "many different runs"
@@ -319,8 +329,7 @@ func suggestNext(cmd *cobra.Command, judgement *harness.Judgement, plan *harness
 	if plan.SystemVersion != "" {
 		next += " --system-version " + words.Shell(plan.SystemVersion)
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "  next     %s    # %s\n", next, purpose)
-	return err
+	return next + "    # " + purpose
 }
 
 // printResult prints a text that may have long sentences, which it breaks in a log too.

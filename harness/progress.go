@@ -2,11 +2,15 @@ package harness
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -29,4 +33,20 @@ func (p *runProgress) Say(format string, args ...any) {
 // Show prints the current state.
 func (p *runProgress) Show(s deploy.Snapshot) {
 	p.line.Show(s.Fit(p.line.Width() - 1)) // some terminals scroll when the last column is full
+}
+
+// firstLine says what a run with these faults tests.
+func (p *resolvedPlan) firstLine(planned nemesis.Schedule) string {
+	system := strings.TrimSpace(p.systemName() + " " + p.SystemVersion)
+	length := " for " + p.TimeLimit.String()
+	faults := p.DescribeFaults()
+	if planned.Script != nil { // It chooses its own faults, and ends when it is done.
+		length = ""
+		faults = "script " + planned.Script.Rule
+	}
+	if p.Cluster == plans.Virtual {
+		length += " in virtual time"
+	}
+	return fmt.Sprintf("testing %s on %s%s (workload %s; %s; seed %d)", system, words.Plural(p.Nodes, "node"), length,
+		p.Workload, faults, p.Seed)
 }

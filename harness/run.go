@@ -134,6 +134,7 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 		return RunResult{}, err
 	}
 	defer r.release()
+	r.progress.Say("%s", plan.firstLine(planned))
 	r.recordWorkingCopy(source)
 	if o.Out != nil {
 		ctx = announce.To(ctx, func(line string) { r.progress.Say("%s", line) })
@@ -161,7 +162,6 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 // execute deploys the system, tests it and removes the cluster.
 func (realTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
 	r.recordCommit()
-	r.progress.Say("run %s  seed %d  %s", r.ID, r.plan.Seed, r.Dir)
 	d, err := r.newDeployment()
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -182,9 +181,6 @@ func (r *run) makeSchedule(planned nemesis.Schedule, survey schedule.Survey) (ne
 	facts := r.Facts() // for checker check, if this process is killed
 	if err := facts.Save(r.Dir); err != nil {
 		return complete, err
-	}
-	if len(complete.Steps) > 0 {
-		r.progress.Say("%s planned", words.Plural(len(complete.Steps), "fault"))
 	}
 	return complete, complete.Save(r.Dir.Schedule())
 }

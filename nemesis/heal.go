@@ -76,7 +76,7 @@ func (n *Nemesis) heal(ctx context.Context, planned Planned, lines []string) err
 func (n *Nemesis) notHealed(planned Planned, err error) {
 	n.record(planned, histories.Stuck, Proof{}, err)
 	if !n.config.Controller.HasLostAgent() { // the loss was announced, and the agent undoes its faults by itself
-		n.config.Say("%s: not healed: %v", titleOf(planned), err)
+		n.sayTrouble(planned, "not healed: "+err.Error())
 	}
 }
 

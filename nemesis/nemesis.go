@@ -29,7 +29,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
@@ -86,6 +85,9 @@ type Config struct {
 	HasKnownExit func(node string) bool
 	Log          Log
 	Say          func(format string, args ...any) // reports progress to a person; may be nil
+	// IsBroken reports whether a crash has stopped the run. The troubles of the steps only follow from such a crash, so
+	// they are not passed to Say. It may be nil.
+	IsBroken func() bool
 }
 
 // Log is where the phases of faults are recorded; a [histories.Recorder] is one.
@@ -127,6 +129,9 @@ type liveStep struct {
 	scheduler.Step
 	end    context.CancelCauseFunc // lets the goroutine heal the fault
 	listen func(histories.Event)   // of the script that has added it, or nil
+	// since is the time in the history at which the fault took effect. It is nil until then, and again once the progress
+	// has the line of the step.
+	since *time.Duration
 }
 
 type miss struct {
@@ -182,8 +187,6 @@ func (n *Nemesis) runStep(ctx context.Context, s *liveStep, planned Planned) {
 	if err == nil {
 		n.record(planned, histories.TookEffect, proof, nil)
 		n.update(func(now time.Duration) { n.scheduler.Activate(now, &s.Step) })
-		n.config.Say("%s: %sin effect %s after its first command", titleOf(planned), n.linksOf(planned),
-			words.Duration(proof.Took))
 		lines = n.sustain(ctx, fault, planned)
 	} else {
 		if s.Entry != "" && n.run.Err() != nil { // without requests, a random fault of the disk meets nothing
@@ -235,7 +238,7 @@ func (n *Nemesis) sustain(ctx context.Context, fault Fault, planned Planned) (li
 	case wait.Closed(n.kept):
 		<-n.run.Done()
 	case errors.Is(cause, scheduler.ErrOutage):
-		n.config.Say("%s: %v", titleOf(planned), cause)
+		n.sayTrouble(planned, cause.Error())
 		lines = append(lines, cause.Error())
 	case errors.Is(cause, scheduler.ErrUntil):
 		lines = append(lines, cause.Error())
@@ -261,7 +264,7 @@ func (n *Nemesis) recordUnsustained(planned Planned, err, ended error) {
 func (n *Nemesis) failed(planned Planned, err error) {
 	n.record(planned, histories.Missed, Proof{}, err)
 	if !errors.Is(err, scheduler.ErrLate) { // the end of a run would print all remaining steps
-		n.config.Say("%s: %s", titleOf(planned), histories.MissedText(err.Error()))
+		n.sayTrouble(planned, histories.MissedText(err.Error()))
 	}
 }
 
@@ -290,7 +293,7 @@ func (n *Nemesis) record(planned Planned, phase histories.Phase, proof Proof, er
 	if errors.Is(err, control.ErrFutile) { // which the other faults do not explain
 		event.Fault.Beside = nil
 	}
-	n.config.Log.Record(event)
+	n.sayPeriod(planned, phase, n.config.Log.Record(event).Time)
 	if listen != nil {
 		listen(event)
 	}

@@ -14,7 +14,7 @@ func TestABriefResultHasTheVerdictAndWhereToLook(t *testing.T) {
 		"VALID  Fine.\n  report   d/report.html\n":        {Verdict: "valid", Headline: "Fine.", Dir: "d", Notes: []string{"a"}},
 		"INVALID  Stale read\n  report   d/report.html\n": {Verdict: "invalid", Title: "Stale read", Headline: "k", Dir: "d"},
 		"INVALID  Stale read\n  reason   k\n":             {Verdict: "invalid", Title: "Stale read", Headline: "k"},
-		"VALID  Fine.\n  seed     7\n  report   d/report.html\n  rerun    checker run\n": {
+		"VALID  Fine.\n  seed     7\n  rerun    checker run\n  report   d/report.html\n": {
 			Verdict: "valid", Headline: "Fine.", Dir: "d", Seed: 7, Command: "checker run",
 		},
 		"UNKNOWN  Too little\n  reason   k\n  report   d/report.html\n": {

@@ -47,13 +47,18 @@ func (e search) screen(colour bool) string {
 	return e.screenWith(items, concernLength, colour)
 }
 
-// essentialItems returns what was tested, and one item for all known findings.
-func (e search) essentialItems() []Field {
+// testsItem counts the tests, and has their seed.
+func (e search) testsItem() Field {
 	tests := e.TestCounts() + "; "
 	if e.Virtual > 0 {
 		tests += duration(e.Virtual) + " of virtual time; "
 	}
-	items := []Field{{"tests", tests + fmt.Sprint("seed ", e.Seed, " ", e.Shard)}}
+	return Field{"tests", tests + fmt.Sprint("seed ", e.Seed, " ", e.Shard)}
+}
+
+// essentialItems returns what was tested, and one item for all known findings.
+func (e search) essentialItems() []Field {
+	items := []Field{e.testsItem()}
 	if len(e.Rules) > 0 {
 		items = append(items, Field{"rules", e.Rules.String()})
 	}

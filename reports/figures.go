@@ -1,75 +1,58 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
-// figures returns the summary of a result for a terminal, and a table that belongs below it. Only the coverage of the
-// faults has a table, because its summary would fill several lines.
-func (r *Run) figures(result checkers.Result) (summary, table string) {
-	if result.Verdict != checkers.Valid {
-		return r.summaryOf(result), ""
+// isCheck reports whether a valid result shows a property of the system, unlike one that only counts something.
+func isCheck(result checkers.Result) bool {
+	switch result.Evidence.(type) {
+	case *checkers.Statistics, *checkers.AvailabilityEvidence:
+		return false
 	}
-	switch e := result.Evidence.(type) {
-	case *checkers.CoverageEvidence:
-		if len(e.Faults) > 0 {
-			return r.coverageFigures(e)
+	return true
+}
+
+// measurements returns what a terminal says about the figures of a run. The report has their tables.
+func (r *Run) measurements() (texts []string) {
+	for _, result := range r.shown(asFigures) {
+		switch e := result.Evidence.(type) {
+		case *checkers.CoverageEvidence:
+			texts = append(texts, cmp.Or(r.coverageFigures(e), r.summaryOf(result)))
+		case *checkers.AvailabilityEvidence:
+			texts = append(texts, r.summaryOf(result))
+		case *checkers.Statistics:
+			// The headline of a valid run counts the operations, and a reader should not have to reconcile two totals.
+			if all := e.Operations[""]; r.Verdict != string(checkers.Valid) {
+				texts = append(texts, r.summaryOf(result))
+			} else if all.P50 > 0 {
+				texts = append(texts, fmt.Sprintf("latency p50 %s, p99 %s", duration(all.P50), duration(all.P99)))
+			}
 		}
-	case *checkers.LeadersEvidence:
-		if len(e.Terms) > 0 && !hasGroups(e) {
-			return leadersOfTerms(e), ""
-		}
 	}
-	return r.summaryOf(result), ""
+	return texts
 }
 
-// hasGroups reports whether the leaders are those of several Raft groups, which are too many to list.
-func hasGroups(e *checkers.LeadersEvidence) bool {
-	return slices.ContainsFunc(e.Terms, func(l checkers.Leadership) bool { return l.Group != "" })
-}
-
-// leadersOfTerms names the leaders of the first terms.
-func leadersOfTerms(e *checkers.LeadersEvidence) string {
-	const maxShown = 20 // A run of 30 seconds rarely has more terms.
-	shown := e.Terms[:min(len(e.Terms), maxShown)]
-	text := lists.Join(shown, ", ", func(l checkers.Leadership) string {
-		return fmt.Sprintf("%s in term %d", l.Node, l.Term)
-	})
-	if more := len(e.Terms) - len(shown); more > 0 {
-		text += fmt.Sprintf(", and %d more in the report", more)
+// coverageFigures counts the faults that have taken effect. It returns "" if none has.
+func (r *Run) coverageFigures(e *checkers.CoverageEvidence) string {
+	if len(e.Faults) == 0 {
+		return ""
 	}
-	return text
-}
-
-func (r *Run) coverageFigures(e *checkers.CoverageEvidence) (summary, table string) {
-	const indent = "    " // The table must fit into 80 columns.
-	rows := [][]string{{indent + "fault", "times", "with last-seen leader", "until heal", "operations"}}
 	total := 0
 	for _, f := range e.Faults {
 		total += f.Landed
-		onLeader := fmt.Sprint(f.OnLeader)
-		if e.LeaderUnknown {
-			onLeader = "unknown"
-		} else if f.LeaderInMinority > 0 {
-			onLeader += fmt.Sprintf(" (%d in a minority of all nodes)", f.LeaderInMinority)
-		}
-		rows = append(rows, []string{
-			indent + oneLine(f.Title()), fmt.Sprint(f.Landed), onLeader, fmt.Sprintf("%.1f s", f.InForce.Seconds()),
-			fmt.Sprint(f.During),
-		})
 	}
-	summary = r.effectiveFaults(total)
+	summary := r.effectiveFaults(total)
 	if e.LeaderUnknown {
 		summary += "; " + (&checkers.FaultsEvidence{LeaderUnknown: true}).OnLeaderText()
 	}
-	return summary, Table(rows)
+	return summary
 }
 
 // effectiveFaults says how many faults have taken effect, and why the other planned ones have not.
@@ -78,7 +61,7 @@ func (r *Run) effectiveFaults(effective int) string {
 	if e == nil || e.Planned <= effective {
 		return words.Plural(effective, "fault") + " took effect"
 	}
-	// The evidence also counts a fault as skipped that another one has ended early, but the table has such a fault.
+	// The evidence also counts a fault as skipped that another one has ended early, but such a fault took effect.
 	skipped, late := 0, 0
 	for _, step := range histories.FaultIntervals(r.History) {
 		switch missed := step.Last(histories.Missed); {

@@ -8,25 +8,35 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-func TestTheTerminalShowsTheCoverageAsATable(t *testing.T) {
-	result := checkers.Result{Verdict: checkers.Valid, Summary: "long", Evidence: &checkers.CoverageEvidence{
-		Faults: []checkers.FaultCoverage{
-			{Name: "kill", Landed: 2, OnLeader: 1, InForce: 3900 * time.Millisecond, During: 210},
-			{Name: "partition", Landed: 3, OnLeader: 3, LeaderInMinority: 2, InForce: 5 * time.Second, During: 352},
-		},
-	}}
-	const want = `
-    fault      times  with last-seen leader             until heal  operations
-    kill       2      1                                 3.9 s       210
-    partition  3      3 (2 in a minority of all nodes)  5.0 s       352
-`
-	if summary, table := new(Run).figures(result); summary != "5 faults took effect" || "\n"+table != want {
-		t.Errorf("%s\n%s", summary, table)
+func TestAValidRunHasOneTotalOfOperationsAndEndsWithItsReport(t *testing.T) {
+	counts := checkers.Counts{OK: 7, Fail: 2, P50: 2 * time.Millisecond, P99: 30 * time.Millisecond}
+	run := &Run{Verdict: "valid", Headline: "7 operations are fine.", Dir: "d", Command: "again", Next: "rules", Seed: 5}
+	run.Results = []checkers.Result{
+		checkers.Skipped(checkers.NeedLongerFaults, "no fault was long enough", nil),
+		{Verdict: checkers.Valid, Summary: "n1 led", Evidence: new(checkers.LeadersEvidence)},
+		{Verdict: checkers.Valid, Summary: "long", Evidence: &checkers.CoverageEvidence{
+			Faults: []checkers.FaultCoverage{{Name: "kill", Landed: 2}, {Name: "partition", Landed: 3}},
+		}},
+		{Verdict: checkers.Valid, Summary: "9 operations", Evidence: &checkers.Statistics{Operations: map[string]checkers.Counts{"": counts}}},
 	}
-	result.Verdict = checkers.Unknown // the summary names the demands that were not met
-	if summary, table := new(Run).figures(result); summary != "long" || table != "" {
-		t.Errorf("%s\n%s", summary, table)
+	for i, name := range []string{"quorum-serves", "one-leader-a-term", "coverage", "statistics"} {
+		run.Results[i].Checker = name
 	}
+	want := `  ✓ valid    one-leader-a-term, coverage
+  – skipped  quorum-serves: no fault was long enough
+  measured   5 faults took effect
+             latency p50 2.0 ms, p99 30.0 ms
+
+VALID  7 operations are fine.
+
+  rerun    again
+  next     rules
+  report   ` + run.reportFile() + "\n"
+	if got := written(t, plainText, run); got != want {
+		t.Errorf("the text is\n%s\nwant\n%s", got, want)
+	}
+	run.Verdict = "unknown" // Such a headline has no total.
+	wants(t, written(t, plainText, run), "9 operations")
 }
 
 func TestTheTerminalSaysWhyFewerFaultsTookEffectThanWerePlanned(t *testing.T) {

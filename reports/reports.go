@@ -25,6 +25,9 @@ import (
 type Run struct {
 	results.Run
 
+	// Next is the command that a terminal suggests after this run, if it is not empty. It is never saved.
+	Next string `json:"-"`
+
 	// mask hides the secrets in the lines of the logs and the traces. It is nil until the run is masked.
 	mask *mask.Mask
 	// happened is the timeline of the masked history; nil until the run is masked.

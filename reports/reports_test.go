@@ -210,9 +210,7 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 	text := complete.String()
 	wants(t, text, "active faults: pause n3 (from 12.1 s on)\n", "leaders: n3 in term 2; n4 in term 3 from 13.0 s\n")
 	order := []int{
-		strings.Index(text, "✓ valid    exits, liveness, faults\n"),
-		strings.Index(text, "✓ valid    one-leader-a-term  n1 in term 1, n2 in term 2\n"),
-		strings.Index(text, "✓ valid    statistics"),
+		strings.Index(text, "✓ valid    "), strings.Index(text, "exits, liveness, faults"), strings.Index(text, "measured   "),
 		strings.Index(text, "✗ invalid  linearizability"), strings.Index(text, "\nINVALID  Non-linearizable read on n1"),
 		strings.Index(text, "these operations are not"), strings.Index(text, "key k17: read at 13.320 s"), strings.Index(text, "report   "),
 	}
@@ -220,7 +218,7 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 		t.Errorf("places %v in\n%s", order, text)
 	}
 	wants(t, text, "these operations are not linearizable (key k17)",
-		"B      12.296 s – never         process 9002 n1     cas 100045 → 100052", "report   runs/raftnode-register/20261123T073537Z/report.html", "rerun    checker run --config", "seed     5")
+		"B      12.296 s – never         process 9002 n1     cas 100045 → 100052", "report   runs/raftnode-register/20261123T073537Z/report.html", "rerun    checker run --config")
 	lacks(t, text, "\x1b")
 	wants(t, written(t, colouredText, invalidRun(500)), red+"INVALID"+plainColour)
 }

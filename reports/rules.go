@@ -37,11 +37,11 @@ func groundsOf(r results.Rule) []string {
 	return r.Evidence
 }
 
-// maxEvidenceLines bounds the evidence of a rule in a terminal or a summary. The other formats have all of it.
+// maxEvidenceLines bounds the evidence of a rule in a summary. The page and JUnit have all of it.
 const maxEvidenceLines = 3
 
-// checklist writes a line for each rule, and below it the reason or the evidence. Consecutive rules with the same
-// reason share it.
+// checklist writes a line for each rule, and below it the reason unless the rule has held. Consecutive rules with the
+// same reason share it.
 func (t *terminal) checklist(c results.Checklist) {
 	colours := map[results.RuleResult]string{
 		results.RuleHeld: green, results.RuleViolated: red,
@@ -51,15 +51,10 @@ func (t *terminal) checklist(c results.Checklist) {
 		t.line("\n%s", words.Capitalized(topic[0].Topic))
 		for i, r := range topic {
 			label := t.paint(colours[r.Result], fmt.Sprintf("%-16s", ruleLabel(r)))
-			t.line("  %s  %-24s  %s", label, r.Name, t.paint(dim, r.Section))
+			t.line("  %s  %-24s  %s %s", label, r.Name, r.Statement, t.paint(dim, "("+r.Section+")"))
 			shared := i+1 < len(topic) && topic[i+1].Why == r.Why && r.Report == ""
 			if r.Why != "" && !shared {
 				t.line("      %s", shortOutsidePasted(oneLine(r.Why), 300))
-			}
-			if r.Why == "" {
-				for _, observed := range r.Evidence[:min(len(r.Evidence), maxEvidenceLines)] {
-					t.line("      %s", t.paint(dim, short(oneLine(observed), 140)))
-				}
 			}
 			if r.Report != "" {
 				t.line("      %s", verbatim(r.Report))

@@ -38,7 +38,7 @@ func TestEveryFormatHasTheChecklist(t *testing.T) {
 
 func TestEveryFormatTellsConfirmedRulesFromOthers(t *testing.T) {
 	e := &results.Exploration{Verdict: "valid", OnlyRules: true, Rules: results.Checklist{
-		{Name: "first", Topic: "reads", Result: results.RuleHeld, Observed: results.SituationConfirmed, Evidence: []string{"n1 has <k1>"}},
+		{Name: "first", Topic: "reads", Result: results.RuleHeld, Statement: "Reads are fresh", Observed: results.SituationConfirmed, Evidence: []string{"n1 has <k1>"}},
 		{Name: "second", Topic: "reads", Result: results.RuleHeld, Observed: results.SituationUnobserved, Why: "a trace would show it"},
 		{Name: "third", Topic: "reads", Result: results.RuleNotReached, Observed: results.SituationAbsent, Why: "n1 has too few"},
 	}}
@@ -47,9 +47,9 @@ func TestEveryFormatTellsConfirmedRulesFromOthers(t *testing.T) {
 		write func(io.Writer) error
 		want  []string
 	}{
-		"text":    {text, []string{"✓ held", "n1 has <k1>", "~ unconfirmed"}},
+		"text":    {text, []string{"✓ held", "Reads are fresh", "~ unconfirmed"}},
 		"page":    {of(WriteHTML, e), []string{"✓ held", "n1 has &lt;k1&gt;", "~ unconfirmed"}},
-		"summary": {of(WriteSummary, e), []string{"2 held (1 unconfirmed)", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
+		"summary": {of(WriteSummary, e), []string{"1 held, 1 unconfirmed", "| first | n1 has &lt;k1&gt; |", "unconfirmed | second"}},
 		"junit":   {of(WriteJUnit, e), []string{"<system-out>confirmed: ", "<system-out>unobserved: ", `skipped="1"`}},
 	} {
 		var out strings.Builder

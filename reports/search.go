@@ -18,16 +18,28 @@ func (e search) text(t *terminal) {
 	if e.Verdict == string(results.Valid) && !e.OnlyRules {
 		t.WriteString(e.screen(t.colour))
 	} else {
-		e.fullText(t)
+		e.fullText(t, e.coveredInBrief())
 	}
 }
 
-func (e search) fullText(t *terminal) {
+// coveredInBrief returns what a terminal says about the tests of a search. It leaves the figures that only describe the
+// search to the page, and after a failure also those that say how much was tested.
+func (e search) coveredInBrief() []Field {
+	omitted := []string{"tests", "seed", "system", "events", "states"}
+	if len(e.Failures) > 0 {
+		omitted = append(omitted, "clients", "faults", "stages", "preload")
+	}
+	others := lists.Filter(e.Covered(), func(f Field) bool { return !slices.Contains(omitted, f.Key) })
+	return append([]Field{e.testsItem()}, others...)
+}
+
+// fullText writes the checklist of a search of rules, what the tests have covered, the verdict and the failures.
+func (e search) fullText(t *terminal, covered []Field) {
 	if e.OnlyRules {
 		t.checklist(e.Rules)
 	}
 	t.line("")
-	t.items(e.Covered())
+	t.items(covered)
 	t.line("")
 	t.verdict(e.Verdict, e.Headline)
 	t.items(e.qualifications())
@@ -38,7 +50,7 @@ func (e search) fullText(t *terminal) {
 	for i, f := range e.Failures {
 		t.failure(i+1, f)
 	}
-	if !strings.HasSuffix(t.String(), "\n\n") { // as after a hint
+	if !strings.HasSuffix(t.String(), "\n\n") { // as after warnings
 		t.line("")
 	}
 	// A search that has found a failure has not tried to reach the other rules.
@@ -123,7 +135,7 @@ func (e search) suites() []testsuite {
 	properties := []property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}}
 	suite := newSuite(e.Name, e.Started, e.Job, rundir.SearchPage, properties)
 	out := new(terminal)
-	e.fullText(out)
+	e.fullText(out, e.Covered())
 	suite.Out = out.String()
 	var whole testcase
 	switch {

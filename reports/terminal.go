@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // WriteText writes a result for a terminal.
@@ -21,8 +22,8 @@ func WriteText[R Result](w io.Writer, result R, colour bool) error {
 	return err
 }
 
-// WriteBrief writes only the verdict of a result, its failures, its seed, the path of its page and the commands that
-// repeat it.
+// WriteBrief writes only the verdict of a result, its failures, its seed, the commands that repeat it and the path of
+// its page.
 func WriteBrief[R Tested](w io.Writer, result R, colour bool) error {
 	verdict, headline, fields := testedDocumentOf(result).brief()
 	t := &terminal{colour: colour}
@@ -104,10 +105,18 @@ func (t *terminal) warning(text string, most int) {
 	t.line("  %s  %s", t.paint(yellow, "warning"), shortOutsidePasted(oneLine(text), most))
 }
 
-// hint writes how to go past a finding. Its lines are not indented, so that those in YAML can be pasted.
-func (t *terminal) hint(text string) {
-	if text != "" {
-		t.line("\n%s\n", verbatim(text))
+// hint writes how to go past a finding. Its lines are not indented, so that those in YAML can be pasted. Most readers
+// want to fix a bug and not to accept it, so the entries for known are left to the run's summary if it has one.
+func (t *terminal) hint(text string, hasSummary bool) {
+	advice, hasEntries := verdict.WithoutEntries(text)
+	if !hasSummary {
+		advice = text
+	}
+	if advice != "" {
+		t.line("\n%s\n", verbatim(advice))
+	}
+	if hasSummary && hasEntries {
+		t.item("known", "if you already know this bug, summary.md beside the report says how to search past it")
 	}
 }
 

@@ -18,9 +18,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
-// text writes the checkers that found nothing, the others, the title, the path of the report, the command that repeats
-// the run, and how to go past its finding. A violation fits on one screen, so it leaves the checkers without a finding,
-// and the list of consistency models, to the report.
+// text writes the checkers that found nothing, the others, the title, the command that repeats the run, and the path of
+// the report. A violation fits on one screen, so it leaves the checkers without a finding, and the list of consistency
+// models, to the report.
 func (r *Run) text(t *terminal) {
 	if r.Verdict != string(checkers.Invalid) || r.Dir == "" {
 		t.everything(r)
@@ -39,16 +39,16 @@ func (r *Run) brief() (verdict, headline string, fields []Field) {
 	if r.Title != "" && (r.Verdict != string(checkers.Invalid) || r.Dir == "") {
 		fields = []Field{{"reason", oneLine(strings.TrimPrefix(r.Headline, r.Title+": "))}}
 	}
-	return r.Verdict, r.heading(), append(fields, r.reproduction()...)
+	return r.Verdict, r.heading(), slices.Concat(fields, []Field{seedField(r.Seed)}, r.nextSteps())
 }
 
-// reproduction returns the seed of a run, the path of its report and the command that repeats it.
-func (r *Run) reproduction() []Field {
-	fields := []Field{seedField(r.Seed)}
+// nextSteps returns the command that repeats a run, the one to try next, and at last the path of its report.
+func (r *Run) nextSteps() []Field {
+	fields := []Field{{"rerun", r.Command}, {"next", r.Next}}
 	if r.Dir != "" {
 		fields = append(fields, Field{"report", r.reportFile()})
 	}
-	return append(fields, Field{"rerun", r.Command})
+	return fields
 }
 
 // otherFindings writes the violations besides the one of the title, the earliest first, because the later ones may only
@@ -133,8 +133,8 @@ func (t *terminal) ending(r *Run, omitted []string, maxNotes int) {
 	}
 	t.item("groups", r.groupsInWords())
 	t.troubleshooting(r.Verdict, false)
-	t.items(r.reproduction())
-	t.hint(r.Hint)
+	t.hint(r.Hint, r.Dir != "")
+	t.items(r.nextSteps())
 }
 
 // failure writes one of the failures of a search.
@@ -152,8 +152,9 @@ func (t *terminal) failure(number int, f results.Failure) {
 	}
 	t.explanation(run, steps)
 	t.otherFindings(run)
-	t.items(append(detailsOf(f), Field{"report", f.Report}, Field{"rerun", f.Command}))
-	t.hint(f.Hint)
+	t.items(detailsOf(f))
+	t.hint(f.Hint, f.Report != "")
+	t.items([]Field{{"rerun", f.Command}, {"report", f.Report}})
 }
 
 // setup writes the mistakes of the system file that a run has shown.
@@ -204,21 +205,25 @@ func (t *terminal) explanation(r *Run, steps []story.Step) {
 
 func (r *Run) reportFile() string { return filepath.Join(r.Dir, "report.html") }
 
-// checkers names the checkers without a finding in one line. The others have a line each, failed ones last.
+// checkers names the checkers without a finding in one line, and says what was skipped and what was measured. The
+// others have a line each, failed ones last.
 func (t *terminal) checkers(r *Run) {
+	t.checkerLine(t.paint(green, "✓ valid  "), lists.Filter(r.shown(asPassed, asFigures), isCheck))
 	t.skipped(r.Results)
-	t.checkerLine(t.paint(green, "✓ valid  "), r.shown(asPassed))
+	label := t.paint(dim, "measured ")
+	for _, text := range r.measurements() {
+		t.line("  %s  %s", label, text)
+		label = t.paint(dim, "         ")
+	}
 	t.checkerLine(t.paint(yellow, "? unknown"), r.shown(asCutShort))
-	found := slices.Concat(r.shown(asFigures), r.shown(asUndecided), r.shown(asViolated))
+	found := slices.Concat(r.shown(asUndecided), r.shown(asViolated))
 	width := 0
 	for _, result := range found {
 		width = max(width, len(result.Checker))
 	}
 	for _, result := range found {
-		verdict := fmt.Sprintf("%s %-7s", sign(result.Verdict), result.Verdict)
-		summary, table := r.figures(result)
-		t.line("  %s  %-*s  %s", t.paint(colourOf(string(result.Verdict)), verdict), width, result.Checker, summary)
-		t.WriteString(table)
+		verdict := t.paint(colourOf(string(result.Verdict)), fmt.Sprintf("%s %-7s", sign(result.Verdict), result.Verdict))
+		t.line("  %s  %-*s  %s", verdict, width, result.Checker, r.summaryOf(result))
 	}
 }
 
@@ -236,7 +241,8 @@ func checkerNames(results []checkers.Result) string {
 // skipped writes a line for each thing that checkers have lacked.
 func (t *terminal) skipped(results []checkers.Result) {
 	lines := verdict.Unchecked(results, func(result checkers.Result) string {
-		if result.Needs == "" {
+		// A default run often lacks longer faults, and its user has not met the flag that the advice names.
+		if result.Needs == "" || result.Needs == checkers.NeedLongerFaults {
 			return ": " + strings.TrimPrefix(result.Summary, checkers.NotChecked)
 		}
 		return ": needs " + result.Needed()

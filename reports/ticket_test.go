@@ -22,17 +22,20 @@ func TestAPageWithoutItsDirectoryNamesItsCommitAndKeepsItsReplay(t *testing.T) {
 	lacks(t, page, "swordfish99")
 }
 
-func TestTheCommandThatRepeatsAFailureComesBeforeTheAdviceToAcceptIt(t *testing.T) {
+func TestTheTerminalLeavesTheEntriesThatAcceptAFailureToItsSummary(t *testing.T) {
+	const advice, entries = "If a quorum may take longer, say so.", "known:\n  - {kind: stale-read}"
 	r := invalidRun(100)
-	r.Hint = "To accept this finding"
-	var text strings.Builder
-	if err := WriteText(&text, r, false); err != nil {
-		t.Fatal(err)
+	r.Hint = advice + "\nTo accept this finding and look for others, add to the system file:\n" + entries
+	text := written(t, plainText, r)
+	wants(t, text, advice, "summary.md")
+	lacks(t, text, entries)
+	if !strings.HasSuffix(text, r.reportFile()+"\n") {
+		t.Errorf("the report is not last:\n%s", text)
 	}
-	for _, output := range []string{text.String(), written(t, WriteSummary, r)} {
-		_, afterCommand, _ := strings.Cut(output, r.Command)
-		wants(t, afterCommand, r.Hint)
-	}
+	_, afterCommand, _ := strings.Cut(written(t, WriteSummary, r), r.Command)
+	wants(t, afterCommand, r.Hint)
+	r.Dir = "" // Such a run has no summary.
+	wants(t, written(t, plainText, r), r.Hint)
 }
 
 func TestOnlyTheFaultsDuringTheWrongAnswerAreActive(t *testing.T) {

@@ -85,7 +85,7 @@ func TestRulesFindAMissingSyncWithoutRegisters(t *testing.T) {
 	for _, keys := range []string{
 		only("set"), only("list-append"), only("bank"), only("queue"), only("queue") + drained, only("queue") + fixedKeys,
 	} {
-		s.want(t, keys, rules, 0, "1 held")
+		s.want(t, keys, rules, 0, "0 violated, 0 not reached, 0 not applicable")
 		s.want(t, keys, rules+" --settings sync=false", 1, "1 violated")
 	}
 }

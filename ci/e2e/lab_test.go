@@ -26,7 +26,7 @@ func TestAnUnchangedTreeOfTheCourseGetsItsChecklist(t *testing.T) {
 			t.Errorf("%q ends with %d, want %d and %s:\n%s", args, got, status, want, c.out.String())
 		}
 	}
-	lab(0, `src/raft1 with Capsize.*held +snapshot-is-durable.*installed a snapshot from the leader.*\nVALID  \d+ rules: `)
+	lab(0, `src/raft1 with Capsize.*✓ held +snapshot-is-durable.*\nVALID  \d+ rules: `)
 	changed := command(t, tree, nil, "git", "ls-files", "--modified", "--others")
 	if changed != "src/raft1/capsize_test.go" {
 		t.Errorf("these files have changed: %s", changed)
@@ -39,8 +39,8 @@ func TestAnUnchangedTreeOfTheCourseGetsItsChecklist(t *testing.T) {
 	source := filepath.Join(tree, "src", "raft", "raft.go")
 	const restored = "\trf.commit = rf.Base\n"
 	write(t, source, strings.NewReplacer(restored, restored+"\trf.Vote = -1\n", "6.5840/", "../").Replace(read(t, source)))
-	lab(1, `\nINVALID  2 rules: 0 held, 2 violated.*\n1\. .*report .*report.html\n`+
-		` *rerun .* lab \S+/src/raft -- -run '[^\n]*vote-survives-restart\$'\n`,
+	lab(1, `\nINVALID  2 rules: 0 held, 2 violated.*\n1\. .*`+
+		`rerun .* lab \S+/src/raft -- -run '[^\n]*vote-survives-restart\$'\n *report .*report.html\n`,
 		"src/raft", "--", "-run", "Rules/vote-survives-(restart|power-loss)")
 
 	lab(2, "UNKNOWN  Too few rules were reached; 0 rules", "src/raft", "--", "-run", "Rules/no-such-rule")

@@ -141,7 +141,8 @@ func TestAScriptCanFailTheDisksUnderTheSupervisor(t *testing.T) {
 	if device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0); err != nil || device.Close() != nil {
 		t.Skip("FUSE is not available")
 	}
-	newSupervisedRaft(t).want("rules --system raft.yaml --cluster virtual --seed 1 log-survives-power-loss", 0, "1 held")
+	newSupervisedRaft(t).want("rules --system raft.yaml --cluster virtual --seed 1 log-survives-power-loss", 0,
+		"0 violated, 0 not reached, 0 not applicable")
 }
 
 func TestACallThatTheSupervisorLacksAccusesNoProgram(t *testing.T) {

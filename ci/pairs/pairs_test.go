@@ -60,9 +60,11 @@ func TestEachBugOfTheTutorialIsFoundBothWays(t *testing.T) {
 func TestChangesAndReadsReachNineTenthsOfTheRules(t *testing.T) {
 	var held []int
 	for _, file := range tutorial(t, bug{}) {
-		found := regexp.MustCompile(`VALID +\d+ rules: (\d+) held`).FindStringSubmatch(run(t, 0, "rules", "--system", file))
-		count, _ := strconv.Atoi(found[1])
-		held = append(held, count)
+		counts := regexp.MustCompile(`VALID +\d+ rules: (\d+) held(?:, (\d+) unconfirmed)?`)
+		found := counts.FindStringSubmatch(run(t, 0, "rules", "--system", file))
+		confirmed, _ := strconv.Atoi(found[1])
+		unconfirmed, _ := strconv.Atoi(found[2]) // It is 0 if the count is missing.
+		held = append(held, confirmed+unconfirmed)
 	}
 	if 10*held[1] < 9*held[0] {
 		t.Errorf("%d rules held with get and put, but only %d with changes and reads", held[0], held[1])

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -95,7 +94,7 @@ func (s *suite) runCase(ctx context.Context, c Case) (r result) {
 			<-t.ended
 		}
 	}
-	t.readOutput() // its last output may have the run's ID
+	t.readOutput() // It may have created its run just before it ended.
 	if s.hosts != nil && c.cluster == ssh {
 		if err := s.hosts.restore(ctx); err != nil {
 			problem("cannot restore the hosts: %v", err)
@@ -174,19 +173,33 @@ func (t *test) start() error {
 	return nil
 }
 
-var firstLine = regexp.MustCompile(`(?m)^run (\S+)  seed \d+  (\S+)$`)
-
 // readOutput returns the checker's output so far. It sets the run's ID and directory, and when the nodes were
 // ready.
 func (t *test) readOutput() string {
 	output, _ := os.ReadFile(t.out) // empty if it cannot be read yet
-	if found := firstLine.FindSubmatch(output); found != nil {
-		t.id, t.runDir = string(found[1]), string(found[2])
+	if t.id == "" {
+		t.findRun()
 	}
 	if t.served.IsZero() && strings.Contains(string(output), nodesReady) {
 		t.served = time.Now()
 	}
 	return string(output)
+}
+
+// findRun sets the ID and the directory of the run, if the checker has created that.
+func (t *test) findRun() {
+	dir, err := filepath.EvalSymlinks(filepath.Join(t.dir, "runs", "latest"))
+	if err != nil {
+		return
+	}
+	var facts struct {
+		ID string `json:"id"`
+	}
+	data, _ := os.ReadFile(filepath.Join(dir, "run.json")) // It is empty if the file is still missing.
+	if json.Unmarshal(data, &facts) == nil {
+		t.id = facts.ID
+		t.runDir = dir
+	}
 }
 
 // await waits until a phase begins, and reports whether it did.

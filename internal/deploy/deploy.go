@@ -78,7 +78,7 @@ type Deployment struct {
 	progress     Progress
 	interruption *probe.Interruption
 	clock        *clockWatch
-	began, built time.Time // when the deployment began, and when its programs were ready
+	built        time.Time // when the programs of the deployment were ready
 
 	files     []clusters.File  // for every host
 	installer *build.Installer // of the files
@@ -119,7 +119,7 @@ const (
 func New(plan Plan, record *rundir.Active, progress Progress, interruption *probe.Interruption) *Deployment {
 	return &Deployment{
 		plan: plan, record: record, progress: progress, interruption: interruption,
-		clock: newClockWatch(machineClocks()), began: time.Now(), lost: make(map[string]time.Duration),
+		clock: newClockWatch(machineClocks()), lost: make(map[string]time.Duration),
 		died: make(chan nodeExit, len(plan.Nodes)), stopped: make(chan struct{}),
 	}
 }

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -149,13 +147,15 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 	if !raised {
 		return
 	}
-	delay := max(time.Millisecond, (d.record.Recorder.Elapsed() - alarm.At).Round(time.Millisecond))
-	d.progress.Say("violation detected after %s: %s", words.Duration(delay), alarm.Why)
+	d.progress.Say("violation at %s: %s", checkers.Clock(alarm.At), alarm.Why)
 	if !d.plan.Given.StopOnViolation {
 		return
 	}
-	d.record.Note("stopped early because of a violation at %s", checkers.Clock(alarm.At))
-	d.record.Update(func(f *rundir.Facts) { f.Alarm = &alarm })
+	d.record.Update(func(f *rundir.Facts) {
+		f.Alarm = &alarm
+		// The note is not printed now, because the verdict shows it.
+		f.Notes = append(f.Notes, fmt.Sprintf("stopped early because of a violation at %s", checkers.Clock(alarm.At)))
+	})
 	if d.plan.Given.Hold > 0 {
 		d.injector.KeepActive()
 	}
@@ -250,14 +250,6 @@ func (d *Deployment) unlessBroken(await func(context.Context, string) error) fun
 	}
 }
 
-// sayUnlessBroken prints a line of progress. After a crash has stopped the run, the troubles of the nemesis only follow
-// from that, and the history has them.
-func (d *Deployment) sayUnlessBroken(format string, args ...any) {
-	if d.condition() != probe.Broken {
-		d.progress.Say(format, args...)
-	}
-}
-
 // nemesisConfig returns what the nemesis needs to run the schedule.
 func (d *Deployment) nemesisConfig() nemesis.Config {
 	observer := d.Phases.Env.Observer
@@ -286,6 +278,6 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergency.Procedures, HasKnownExit: d.hasKnownExit(),
 		AdminTimeout: d.Can.AdminTimeout, Procedures: d.Phases.Procedures(d.deposit),
 		Log: observer,
-		Say: d.sayUnlessBroken,
+		Say: d.progress.Say, IsBroken: func() bool { return d.condition() == probe.Broken },
 	}
 }

@@ -25,8 +25,6 @@ type Progress interface {
 type Snapshot struct {
 	elapsed, limit   time.Duration
 	perSecond        float64
-	ok, fail, info   int64
-	refused          int64  // among fail: their condition was false
 	leaderUnreported bool   // the system has no status
 	leader           string // empty: no node reports that it leads
 	term             uint64
@@ -37,13 +35,9 @@ type Snapshot struct {
 func (s Snapshot) String() string { return s.line(histories.InTerm(", term %d", s.term)) }
 
 // Fit returns the state in at most width characters: a longer line would wrap, and could not be replaced. The term goes
-// first, then the refused operations, then the end of the list of faults.
+// first, and then the end of the list of faults.
 func (s Snapshot) Fit(width int) string {
 	line := printable(s.String())
-	if utf8.RuneCountInString(line) > width {
-		line = printable(s.line(""))
-	}
-	s.refused = 0
 	if utf8.RuneCountInString(line) > width {
 		line = printable(s.line(""))
 	}
@@ -68,12 +62,8 @@ func (s Snapshot) line(term string) string {
 	if len(s.faults) > 0 {
 		faults = strings.Join(s.faults, ", ")
 	}
-	fail := fmt.Sprint(s.fail)
-	if s.refused > 0 {
-		fail += fmt.Sprintf(" (refused %d)", s.refused)
-	}
-	return fmt.Sprintf("%2.0f/%.0fs  %4.0f ops/s  ok %d  fail %s  info %d  %s  %s",
-		s.elapsed.Seconds(), s.limit.Seconds(), s.perSecond, s.ok, fail, s.info, leader, faults)
+	return fmt.Sprintf("%2.0f/%.0fs  %4.0f ops/s  %s  %s", s.elapsed.Seconds(), s.limit.Seconds(), s.perSecond, leader,
+		faults)
 }
 
 func printable(line string) string { return mask.Lines(strings.ReplaceAll(line, "\n", " ")) }
@@ -84,19 +74,18 @@ func (d *Deployment) showProgress(ctx context.Context) {
 	var before int64
 	beforeAt := started
 	for wait.Sleep(ctx, d.progress.Interval()) {
-		counts := &d.Phases.Env.Outcomes
+		succeeded := d.Phases.Env.Outcomes.OK.Load()
 		observer := d.Phases.Env.Observer
 		now := Snapshot{
 			elapsed: time.Since(started), limit: d.plan.Given.TimeLimit,
-			ok: counts.OK.Load(), fail: counts.Fail.Load(), info: counts.Info.Load(), refused: counts.Refused.Load(),
 			faults: d.injector.Active(), leaderUnreported: observer.IsBlind(),
 		}
 		now.leader, now.term = observer.Leader()
 		if groups := d.plan.System.Groups; groups.Count > 1 {
 			now.group = groups.Main
 		}
-		now.perSecond = float64(now.ok-before) / time.Since(beforeAt).Seconds()
-		before = now.ok
+		now.perSecond = float64(succeeded-before) / time.Since(beforeAt).Seconds()
+		before = succeeded
 		beforeAt = time.Now()
 		d.progress.Show(now)
 	}

@@ -21,7 +21,7 @@ func TestTheProgressLineShowsTheLeader(t *testing.T) {
 
 func TestTheProgressLineFitsTheTerminal(t *testing.T) {
 	now := Snapshot{
-		elapsed: 29 * time.Second, limit: 30 * time.Second, perSecond: 1000, ok: 29876, fail: 1234, refused: 1200, info: 56, leader: "n3", term: 12,
+		elapsed: 29 * time.Second, limit: 30 * time.Second, perSecond: 1000, leader: "n3", term: 12,
 		faults: []string{"partition n1 | n2 n3 n4 n5", "kill n4 (leader)"},
 	}
 	for _, width := range []int{1, 20, 80, 100, 300} {
@@ -32,7 +32,7 @@ func TestTheProgressLineFitsTheTerminal(t *testing.T) {
 		if width >= 80 && !strings.Contains(line, "leader n3  partition") && !strings.Contains(line, "term 12  partition") {
 			t.Errorf("%d columns: want leader and fault: %q", width, line)
 		}
-		if width == 300 && (line != now.String() || !strings.Contains(line, "fail 1234 (refused 1200)")) {
+		if width == 300 && line != "29/30s  1000 ops/s  leader n3, term 12  "+strings.Join(now.faults, ", ") {
 			t.Errorf("a wide terminal lacks a part: %q", line)
 		}
 	}

@@ -55,10 +55,10 @@ func (d *Deployment) Start(ctx context.Context, complete nemesis.Schedule) error
 	return nil
 }
 
-// SayReady prints how long the build and the start have taken, and where the nodes are if they have hosts of their own.
+// SayReady prints how long the start has taken, and where the nodes are if they have hosts of their own.
 func (d *Deployment) SayReady() {
-	d.progress.Say("%d nodes ready (%s cluster; built in %.1f s, started in %.1f s)",
-		len(d.Cluster.Nodes()), d.Cluster.Kind(), d.built.Sub(d.began).Seconds(), time.Since(d.built).Seconds())
+	d.progress.Say("%d nodes ready (%s cluster, started in %.1f s)",
+		len(d.Cluster.Nodes()), d.Cluster.Kind(), time.Since(d.built).Seconds())
 	if remote, ok := d.Cluster.(interface{ Describe(node string) string }); ok {
 		for _, node := range d.Cluster.Nodes() {
 			d.progress.Say("  %s: %s", node, remote.Describe(node))

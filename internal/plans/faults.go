@@ -2,6 +2,7 @@ package plans
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -13,6 +14,17 @@ const UpgradeFault = "upgrade"
 // Faultless reports whether the plan injects no faults.
 func (p *Plan) Faultless() bool {
 	return p.Schedule == "" && (len(p.Nemesis) == 0 || p.Nemesis[0] == "none")
+}
+
+// DescribeFaults says in a few words which faults the plan asks for.
+func (p *Plan) DescribeFaults() string {
+	switch {
+	case p.Schedule != "":
+		return "faults of " + p.Schedule
+	case p.Faultless():
+		return "no faults"
+	}
+	return "faults " + strings.Join(p.Nemesis, ", ")
 }
 
 // RequireFaults makes a run demand each entry of Nemesis that is not in OptionalFaults, also if these are the default

@@ -123,19 +123,21 @@ func (c Coverage) events() string {
 	return "observed " + words.GroupedPlural(c.Elections, "election") + ", " + logs
 }
 
-// TestCounts returns how many tests ran in what time, and how many of them were decided.
+// TestCounts returns how many tests ran in what time, and how many were decided unless all of them were.
 func (e *Exploration) TestCounts() string {
-	return fmt.Sprintf("%d in %s, %d decided", e.Tests, words.Duration(e.Spent), e.Decided)
+	counts := fmt.Sprintf("%d in %s", e.Tests, words.Duration(e.Spent))
+	if e.Decided == e.Tests {
+		return counts
+	}
+	return fmt.Sprintf("%s, %d decided", counts, e.Decided)
 }
 
-// effort returns how many tests ran, and where their time went.
+// effort returns how many tests ran, and how much virtual time they had.
 func (e *Exploration) effort() string {
 	tests := e.TestCounts()
 	switch {
-	case e.Virtual == 0 && e.Outside == 0: // No test has recorded its times.
-		return tests
 	case e.Virtual == 0:
-		return tests + fmt.Sprintf("; %.0f %% of their time was for starting, stopping and judging", 100*e.Outside)
+		return tests
 	case e.Parallel == 0 || e.Virtual < e.Spent*time.Duration(e.Parallel): // the factor would be rounded to 0 or 1
 		return tests + "; " + words.Duration(e.Virtual) + " of virtual time"
 	}

@@ -190,7 +190,6 @@ func (c *calibrator) apply(measured results.Calibration) {
 	defer c.ledger.mu.Unlock()
 	c.subject.ApplyCalibration(measured, c.parallel)
 	c.ledger.result.Calibration = c.subject.Calibration
-	c.ledger.say("calibrated: %s", measured)
 }
 
 // measureElection pauses the leader, or each node in turn if the leader is not known, and returns the longest time

@@ -7,10 +7,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -24,6 +26,60 @@ const (
 	// logIntervalGrowth is the factor from one interval to the next.
 	logIntervalGrowth = 3
 )
+
+// firstLine says what the search tests, and for how long.
+func (s *search) firstLine() string {
+	system := s.subject.Described.Name
+	if !s.subject.Timing.WallClock {
+		system += " in virtual time"
+	}
+	how := fmt.Sprintf("seed %d; %s at a time", s.subject.Plan.Seed, words.Plural(s.options.Parallel, "test"))
+	if s.followsLoad {
+		how += ", or more if the machine has room"
+	}
+	if s.subject.OnlyRules != nil {
+		return fmt.Sprintf("testing %s against %s of Raft (%s)", system, words.Plural(len(s.subject.OnlyRules), "rule"), how)
+	}
+	return fmt.Sprintf("exploring %s for %s (%s; %s)", system, s.describeLimit(), s.describeTests(), how)
+}
+
+// describeLimit says what ends a search that is not only one of rules.
+func (s *search) describeLimit() string {
+	if s.subject.Tests > 0 {
+		return words.Plural(s.subject.Tests, "test")
+	}
+	if s.subject.TriesAllRules {
+		return inSeconds(s.subject.Budget) + " and all rules"
+	}
+	return inSeconds(s.subject.Budget)
+}
+
+// describeTests says which of the nodes, the workload and the faults the user has fixed, and which the search varies.
+func (s *search) describeTests() string {
+	switch {
+	case s.options.Near:
+		return "variants of one test"
+	case s.options.Rule != "":
+		return "script " + s.options.Rule
+	}
+	plan := &s.options.Plan
+	given := plan.Given()
+	var parts, varied []string
+	add := func(isFixed bool, fixed, name string) {
+		if isFixed {
+			parts = append(parts, fixed)
+		} else {
+			varied = append(varied, name)
+		}
+	}
+	add(given[plankey.Nodes], words.Plural(plan.Nodes, "node"), "nodes")
+	add(given[plankey.Workload], "workload "+plan.Workload, "workloads")
+	add(given[plankey.Nemesis] || plan.Schedule != "", plan.DescribeFaults(), "faults")
+	if len(varied) > 0 {
+		parts = append(parts, "varied "+lists.And(varied))
+	}
+	return strings.Join(parts, "; ")
+}
 
 // showProgress starts a goroutine that prints the progress line from time to time. stop ends the goroutine, and returns
 // after it has erased the line.
@@ -54,13 +110,13 @@ func (l *ledger) progressLine() string {
 		return line + "waiting for the last tests"
 	}
 	if l.result.Calibration == nil && l.hasCalibration && !l.subject.HasStatedTimes() {
-		return line + "calibrating"
+		return line + "measuring the system"
 	}
 	counts := []string{words.Plural(l.tally.Tests(), "test"), words.Plural(l.coverage.FaultCount(), "fault")}
 	if l.coverage.Elections > 0 { // Otherwise the system may just not report its leaders.
 		counts = append(counts, words.Plural(l.coverage.Elections, "election"))
 	}
-	counts = append(counts, words.Plural(l.coverage.States, "state"), words.Plural(len(l.result.Failures), "failure"))
+	counts = append(counts, words.Plural(len(l.result.Failures), "failure"))
 	return line + strings.Join(counts, ", ")
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyASearchWithACalibrationSaysThatItCalibrates(t *testing.T) {
-	for isNear, want := range map[bool]string{false: "calibrating", true: "0 tests"} {
+	for isNear, want := range map[bool]string{false: "measuring the system", true: "0 tests"} {
 		t.Run(fmt.Sprintf("isNear=%v", isNear), func(t *testing.T) {
 			s := newSearch(harness.Runner{}, Options{Plan: plans.Default(), Budget: time.Hour, Near: isNear})
 			s.subject.Started = time.Now()

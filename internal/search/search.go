@@ -25,7 +25,6 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -197,12 +196,7 @@ func runOnce(ctx context.Context, runner trial.Runner, o Options) (*results.Expl
 
 // runTests calibrates, and runs tests until the budget is used up.
 func (s *search) runTests(ctx context.Context) error {
-	concurrent := words.Plural(s.options.Parallel, "test") + " at a time"
-	if s.followsLoad {
-		concurrent += ", and more while the machine has room"
-	}
-	s.ledger.say("exploring %s for %s, seed %d, %s",
-		s.subject.Described.Name, s.describeLimit(), s.subject.Plan.Seed, concurrent)
+	s.ledger.say("%s", s.firstLine())
 	// The three contexts are nested. ctx ends when the caller interrupts the search. searching also ends when the search
 	// stops itself, after a failure or an error. budget also ends when the time is over.
 	searching, stop := context.WithCancel(ctx)
@@ -464,20 +458,6 @@ func HeadOf(ctx context.Context, plan *plans.Plan) workcopy.Head {
 		return workcopy.HeadOf(ctx, source)
 	}
 	return workcopy.Head{}
-}
-
-// describeLimit describes when the search ends at the latest.
-func (s *search) describeLimit() string {
-	if s.subject.OnlyRules != nil {
-		return words.Plural(len(s.subject.OnlyRules), "rule")
-	}
-	if s.subject.Tests > 0 {
-		return words.Plural(s.subject.Tests, "test")
-	}
-	if s.subject.TriesAllRules {
-		return inSeconds(s.subject.Budget) + ", or longer if the rules need it"
-	}
-	return inSeconds(s.subject.Budget)
 }
 
 // conclusion returns the step that completes the result. It must be called after the last test.

@@ -101,8 +101,8 @@ type Env struct {
 
 	// Loop runs the clients of the workload. It is empty until the test begins.
 	Loop *clientloop.Loop
-	// Outcomes counts the completed operations of the workload. Refused counts the failures whose condition was false.
-	Outcomes struct{ OK, Fail, Refused, Info atomic.Int64 }
+	// Outcomes counts the successful operations of the workload, and those that failed because their condition was false.
+	Outcomes struct{ OK, Refused atomic.Int64 }
 	// IsScripted is true once a script has replaced the workload.
 	IsScripted bool
 	// Followers holds the current guess about how a healthy follower answers.

@@ -145,12 +145,9 @@ func (c *Clients) recordOperation(e histories.Event) histories.Event {
 			c.lastUpdateTime.Store(int64(c.History.Elapsed()))
 		}
 	case histories.Fail:
-		c.Outcomes.Fail.Add(1)
 		if e.Refused {
 			c.Outcomes.Refused.Add(1)
 		}
-	case histories.Info:
-		c.Outcomes.Info.Add(1)
 	}
 	return c.History.Record(e)
 }

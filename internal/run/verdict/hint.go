@@ -19,6 +19,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
+// acceptancePurpose begins the last part of a hint, which proposes entries for known.
+const acceptancePurpose = "To accept this finding and look for others"
+
+// WithoutEntries returns the advice of a hint without the entries that only accept its finding, and reports whether it
+// had those.
+func WithoutEntries(hint string) (advice string, hadEntries bool) {
+	advice, _, hadEntries = strings.Cut(hint, acceptancePurpose)
+	return strings.TrimSpace(advice), hadEntries
+}
+
 // hintFor says what to add to the system file so that the finding of an invalid run is none any more. Its lines of YAML
 // can be pasted as they are. listed are the entries that the file has.
 func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) string {
@@ -31,7 +41,7 @@ func hintFor(j *rundir.Judgement, run *judged, o Options, listed known.List) str
 		return hint
 	}
 	entries := entriesFor(j, run, o.Registered)
-	purpose := "To accept this finding and look for others"
+	purpose := acceptancePurpose
 	switch entry := entries[0]; {
 	case entry.Kind == known.Crash && entry.Match == "":
 		return "No line of the node's output reads like the reason for its exit. To accept this finding,\n" +

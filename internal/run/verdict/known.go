@@ -193,6 +193,6 @@ func (k *knownFindings) hintForPlan(j *rundir.Judgement) string {
 	if j.Status != rundir.StatusInvalid || result == nil {
 		return ""
 	}
-	return entriesFor(j, k.run, nil).Proposal("To accept this finding and look for others, add to the list known in "+
+	return entriesFor(j, k.run, nil).Proposal(acceptancePurpose+", add to the list known in "+
 		"capsize.yaml, or to a file for --known:", k.list)
 }

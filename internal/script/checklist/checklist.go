@@ -103,9 +103,9 @@ func (c Count) IsEnough() bool { return c.Held > 0 && c.Held >= heldPerUnreached
 
 // String returns a summary such as "3 rules: 2 held, 0 violated, 0 not reached, 1 not applicable".
 func (c Count) String() string {
-	held := fmt.Sprint(c.Held, " held")
+	held := fmt.Sprint(c.Held-c.Unconfirmed, " held")
 	if c.Unconfirmed > 0 {
-		held += fmt.Sprintf(" (%d unconfirmed)", c.Unconfirmed)
+		held += fmt.Sprintf(", %d unconfirmed", c.Unconfirmed)
 	}
 	missed := fmt.Sprint(c.NotReached, " not reached")
 	if c.NotTried > 0 {

@@ -51,7 +51,7 @@ func TestUnconfirmedRulesAreCounted(t *testing.T) {
 	count.Add(Line{Result: Held})
 	count.Add(Line{Result: Held, Why: "no status"}) // The reason marks it as unconfirmed.
 	count.Add(Line{Result: NotApplicable, Why: "no members"})
-	const want = "3 rules: 2 held (1 unconfirmed), 0 violated, 0 not reached, 1 not applicable"
+	const want = "3 rules: 1 held, 1 unconfirmed, 0 violated, 0 not reached, 1 not applicable"
 	if got := count.String(); got != want {
 		t.Errorf("the summary is %q, want %q", got, want)
 	}

@@ -43,7 +43,7 @@ func TestTheFunctionsThatNoTestRanAreListed(t *testing.T) {
 	onlyStep := coverageAfter([]int{firstBlockOfStep}, []int{secondBlockOfStep})
 	// These words surround the line about the code in the report. A case includes them to show that nothing more is
 	// printed there.
-	const wordBefore, wordAfter = "decided", "seed"
+	const wordBefore, wordAfter = "seed 0", "help"
 	for name, c := range map[string]struct {
 		coverage results.Coverage
 		want     string

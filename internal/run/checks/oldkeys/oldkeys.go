@@ -11,7 +11,6 @@ package oldkeys
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -44,14 +43,9 @@ func (c *Check) Run(ctx context.Context) {
 	if len(readers) == 0 || len(keys) == 0 || !c.MayBeValid() {
 		return
 	}
-	began := c.Clock.Now()
 	round := c.read(ctx, workload, keys, readers)
 	c.HasRead = !round.IsCanceled && c.Reads.Err == nil
 	c.Reads.RecordGaps(ctx, round)
-	if round.IsComplete() {
-		c.Say("the final reads covered all %s; the old ones took %s", words.Plural(len(keys), "key"),
-			words.Duration(c.Clock.Now()-began))
-	}
 }
 
 // read performs the reads of the keys that the final reads have not made on every node.

@@ -4,16 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
-// readOldKeys returns a test that runs about a thousand operations in each second, and then reads the keys.
+// readOldKeys returns a test that runs about a thousand operations in each second, and then reads the keys. It says
+// how many keys the history then shows to be read on every node.
 func readOldKeys(t *testing.T, seconds time.Duration, opsPerKey int) func(context.Context, *probetest.Cluster) {
 	return func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.End = seconds*time.Second - 500*time.Microsecond
@@ -24,6 +27,14 @@ func readOldKeys(t *testing.T, seconds time.Duration, opsPerKey int) func(contex
 		}
 		check.Reads.Run(ctx)
 		check.Run(ctx)
+		readers := make(map[string][]string)
+		for _, e := range c.History.Events() {
+			if e.Final && e.Type == histories.OK {
+				readers[e.Key] = lists.AppendNew(readers[e.Key], e.Node)
+			}
+		}
+		maps.DeleteFunc(readers, func(_ string, nodes []string) bool { return len(nodes) < len(c.Env.Nodes) })
+		c.Env.Say("the final reads covered all %d keys", len(readers))
 	}
 }
 
