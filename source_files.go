@@ -315,7 +315,7 @@ import "embed"
 //go:embed internal/systems/refclient/limits.go internal/systems/refclient/objects.go internal/systems/refclient/refclient.go internal/systems/refclient/transactions.go
 //go:embed internal/systems/release/assertions.go internal/systems/release/bundle.go internal/systems/release/failpoints.go internal/systems/release/hooks.go internal/systems/release/release.go internal/systems/release/sources.go internal/systems/release/workcopy.go
 //go:embed internal/systems/rqlite/rqlite.go internal/systems/rqlite/system.yaml
-//go:embed internal/systems/web/http2.go internal/systems/web/web.go
+//go:embed internal/systems/web/direct.go internal/systems/web/http2.go internal/systems/web/idle.go internal/systems/web/peek_other.go internal/systems/web/peek_unix.go internal/systems/web/web.go
 //go:embed internal/systems/zookeeper/client.go internal/systems/zookeeper/start.sh internal/systems/zookeeper/zookeeper.go
 //go:embed internal/virtual/adapter.go internal/virtual/build.go internal/virtual/buildflags.go internal/virtual/debug.go internal/virtual/emergency.go internal/virtual/faults.go internal/virtual/hooks.go internal/virtual/job.go internal/virtual/program.go internal/virtual/real.go internal/virtual/reuse.go internal/virtual/scratch_linux.go internal/virtual/scratch_other.go internal/virtual/sources.go internal/virtual/system.go
 //go:embed internal/virtual/buildcache/buildcache.go

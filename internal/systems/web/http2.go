@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
-	"sync"
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -48,60 +47,12 @@ func (c *Client) ExchangeHTTP2(request *http.Request) (*http.Response, []byte, e
 
 // connectHTTP2 returns an idle connection that the server has not closed, or else dials once.
 func (c *Client) connectHTTP2(ctx context.Context, to *url.URL) (*http.ClientConn, error) {
-	for idle := c.http2.take(to.Host); idle != nil; idle = c.http2.take(to.Host) {
-		if idle.Available() > 0 {
-			return idle, nil
-		}
-		_ = idle.Close() // It carries no request.
+	if idle, found := c.http2.take(to.Host, func(idle *http.ClientConn) bool { return idle.Available() > 0 }); found {
+		return idle, nil
 	}
 	transport := c.transport.Clone()
 	transport.Protocols = new(http.Protocols)
 	transport.Protocols.SetHTTP2(true)
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	return transport.NewClientConn(ctx, to.Scheme, to.Host)
-}
-
-// idleConnections holds up to maxIdle connections for each address.
-type idleConnections struct {
-	mu        sync.Mutex
-	byAddress map[string][]*http.ClientConn
-}
-
-// take returns nil if there is no connection to the address.
-func (p *idleConnections) take(address string) *http.ClientConn {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	idle := p.byAddress[address]
-	if len(idle) == 0 {
-		return nil
-	}
-	p.byAddress[address] = idle[:len(idle)-1]
-	return idle[len(idle)-1]
-}
-
-func (p *idleConnections) put(address string, connection *http.ClientConn) {
-	p.mu.Lock()
-	if p.byAddress == nil {
-		p.byAddress = make(map[string][]*http.ClientConn)
-	}
-	hasRoom := len(p.byAddress[address]) < maxIdle
-	if hasRoom {
-		p.byAddress[address] = append(p.byAddress[address], connection)
-	}
-	p.mu.Unlock()
-	if !hasRoom {
-		_ = connection.Close() // It carries no request.
-	}
-}
-
-func (p *idleConnections) close() {
-	p.mu.Lock()
-	all := p.byAddress
-	p.byAddress = nil
-	p.mu.Unlock()
-	for _, idle := range all {
-		for _, connection := range idle {
-			_ = connection.Close() // It carries no request.
-		}
-	}
 }

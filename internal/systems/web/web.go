@@ -25,8 +25,10 @@ const (
 	handshakeLimit = 10 * time.Second // it continues after its request has ended
 )
 
-// maxIdle bounds the idle connections to one address.
-const maxIdle = 4
+// maxHeaderBytes lets the header of an answer have the largest value, in base64.
+const maxHeaderBytes = 2 * payload.MaxSize
+
+var dialer = net.Dialer{Timeout: dialLimit}
 
 // errLost has a text that the errors checker recognises as a lost connection.
 var errLost = errors.New("connection closed before the server answered")
@@ -34,7 +36,8 @@ var errLost = errors.New("connection closed before the server answered")
 // Client sends each request at most once. It can be used concurrently.
 type Client struct {
 	transport *http.Transport
-	http2     idleConnections
+	direct    idleConnections[*directConnection]
+	http2     idleConnections[*http.ClientConn]
 }
 
 // New returns a client with its own connection pool. It does not follow redirects, because a server may have
@@ -44,40 +47,52 @@ func New() *Client { return NewTLS(nil) }
 // NewTLS is like [New], with a configuration for HTTPS.
 func NewTLS(config *tls.Config) *Client {
 	return &Client{transport: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: dialLimit}).DialContext,
-		TLSClientConfig:     config,
-		TLSHandshakeTimeout: handshakeLimit,
-		MaxIdleConnsPerHost: maxIdle,
-		IdleConnTimeout:     time.Minute,
-		DisableCompression:  true,
-		// A header may have the largest value, in base64.
-		MaxResponseHeaderBytes: 2 * payload.MaxSize,
+		DialContext:            dialer.DialContext,
+		TLSClientConfig:        config,
+		TLSHandshakeTimeout:    handshakeLimit,
+		MaxIdleConnsPerHost:    maxIdle,
+		IdleConnTimeout:        time.Minute,
+		DisableCompression:     true,
+		MaxResponseHeaderBytes: maxHeaderBytes,
 	}}
 }
 
 // Close closes idle connections.
 func (c *Client) Close() {
 	c.transport.CloseIdleConnections()
+	c.direct.close()
 	c.http2.close()
 }
 
 // Exchange sends a request and reads the whole answer. After any error but [histories.ErrNotSent] the server may have
 // received the request. An answer that is too long is an error, because a part of it could be mistaken for the whole.
 func (c *Client) Exchange(request *http.Request) (*http.Response, []byte, error) {
+	if isDirect(request) {
+		return c.exchangeDirectly(request)
+	}
 	response, err := c.Stream(request)
 	if err != nil {
 		return nil, nil, err
 	}
 	data, err := readBody(request.Context(), response)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s %s: %s: read the answer: %w", request.Method, request.URL, response.Status, err)
+		return nil, nil, unreadAnswer(request, response, err)
 	}
 	return response, data, nil
 }
 
+// unreadAnswer returns the error of an answer of which only the header could be read.
+func unreadAnswer(request *http.Request, response *http.Response, cause error) error {
+	return fmt.Errorf("%s %s: %s: read the answer: %w", request.Method, request.URL, response.Status, cause)
+}
+
 func readBody(ctx context.Context, response *http.Response) ([]byte, error) {
 	defer func() { _ = response.Body.Close() }() // read to its end below
-	return io.ReadAll(answers.NewReader(response.Body).Allow(ValueAllowance(ctx)))
+	return readAll(ctx, response.Body)
+}
+
+func readAll(ctx context.Context, body io.Reader) ([]byte, error) {
+	return io.ReadAll(answers.NewReader(body).Allow(ValueAllowance(ctx)))
 }
 
 // ValueAllowance returns by how many bytes an answer may exceed [answers.MaxBytes] in a run with large values. It may

@@ -44,7 +44,7 @@ func request(t *testing.T, method, url, body string, header http.Header) *http.R
 	return r
 }
 
-// warm leaves idle connections in the pool.
+// warm leaves idle connections in the pool of the transport, and one for direct requests.
 func warm(t *testing.T, client *Client, address string, connections int) {
 	t.Helper()
 	var open []*http.Response
@@ -59,6 +59,9 @@ func warm(t *testing.T, client *Client, address string, connections int) {
 		_, _ = io.Copy(io.Discard, response.Body)
 		_ = response.Body.Close()
 	}
+	if _, _, err := client.Exchange(request(t, http.MethodGet, address+"/warm", "", nil)); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func TestARequestIsSentOnceIfAReusedConnectionEnds(t *testing.T) {
@@ -68,6 +71,8 @@ func TestARequestIsSentOnceIfAReusedConnectionEnds(t *testing.T) {
 		header       http.Header
 	}{
 		{http.MethodGet, "", nil}, {http.MethodGet, "5", nil}, {http.MethodHead, "", nil}, {http.MethodOptions, "", nil},
+		{http.MethodPost, strings.Repeat("5", maxDirectBody+1), idempotent},
+		{http.MethodGet, "", http.Header{"Accept": {"a", "b"}}},
 		{http.MethodPost, "5", idempotent}, {http.MethodPut, "", idempotent}, {http.MethodPost, "5", nil}, {http.MethodDelete, "", nil},
 	} {
 		address, executed := dropping(t)
