@@ -42,7 +42,7 @@ func AskLeader(
 // addresses, host:port, or by a URL with such an address. It returns "" for any other text.
 func NodeAt(c clusters.Cluster, ports []clusters.Port, leader string) string {
 	nodes := c.Nodes()
-	if slices.Contains(nodes, leader) {
+	if leader == "" || slices.Contains(nodes, leader) {
 		return leader
 	}
 	if at, err := url.Parse(leader); err == nil && at.Host != "" {
@@ -50,12 +50,17 @@ func NodeAt(c clusters.Cluster, ports []clusters.Port, leader string) string {
 	}
 	for _, node := range nodes {
 		for _, port := range ports {
-			has := c.Listen(node, port.Name) == leader || c.Dial(clusters.Client, node, port.Name) == leader
-			has = has || clusters.ByName(c, node, c.Listen(node, port.Name)) == leader
-			for _, peer := range nodes {
-				has = has || peer != node && c.Dial(peer, node, port.Name) == leader
+			own := c.Listen(node, port.Name)
+			if own == leader || c.Dial(clusters.Client, node, port.Name) == leader || clusters.ByName(c, node, own) == leader {
+				return node
 			}
-			if has {
+		}
+	}
+	// The addresses of the links come last, because there are many of them.
+	for _, node := range nodes {
+		for _, port := range ports {
+			dialsLeader := func(peer string) bool { return peer != node && c.Dial(peer, node, port.Name) == leader }
+			if slices.ContainsFunc(nodes, dialsLeader) {
 				return node
 			}
 		}

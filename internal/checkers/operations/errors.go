@@ -43,22 +43,33 @@ func (c *Errors) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			failedAt[run.History[i].Index] = windows.MomentOf(run.History, i)
 		}
 	}
+	// Most errors of a run are repetitions, and the patterns are slow.
+	type reading struct {
+		class      string
+		undeclared []string
+	}
+	readings := make(map[string]reading)
 	for _, op := range histories.Operations(run.History) {
 		if op.Error == "" || op.Refused {
 			continue
 		}
 		total++
+		read, isKnown := readings[op.Error]
+		if !isKnown {
+			read = reading{class: classOf(op.Error), undeclared: c.undeclaredLines(op.Error)}
+			readings[op.Error] = read
+		}
 		// A fault on any node counts, because one node may pass on the error of another.
 		byFault := func(line string) bool {
 			pending := windows.Window{From: windows.Moment{At: op.Call, Position: -1}, To: failedAt[op.Returned]}
 			injects := func(w windows.Step) bool { return w.Fault.MayEnd && w.Delayed().Overlaps(pending) }
 			return slices.ContainsFunc(steps, injects) && faultspec.NamesInjectedError(line)
 		}
-		bad := c.Documented != nil && !c.expected(op.Error, byFault)
+		bad := slices.ContainsFunc(read.undeclared, func(line string) bool { return !byFault(line) })
 		if bad {
 			unexpected++
 		}
-		class := fmt.Sprint(bad, " ", classOf(op.Error))
+		class := fmt.Sprint(bad, " ", read.class)
 		kind := kinds[class]
 		if kind == nil {
 			kind = &checkers.ErrorKind{
@@ -104,16 +115,19 @@ func (c *Errors) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	return result
 }
 
-// expected judges each line, since a retried operation has an error on each. byFault reports whether a fault
-// explains a line.
-func (c *Errors) expected(text string, byFault func(line string) bool) bool {
+// undeclaredLines returns the lines of an error that only a fault can explain. A retried operation has an error on each
+// line.
+func (c *Errors) undeclaredLines(text string) (lines []string) {
+	if c.Documented == nil {
+		return nil
+	}
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line != "" && !c.Documented(line) && !histories.SaysNotLeader(line) &&
-			!answers.Lost.MatchString(line) && !byFault(line) {
-			return false
+		line = strings.TrimSpace(line)
+		if line != "" && !c.Documented(line) && !histories.SaysNotLeader(line) && !answers.Lost.MatchString(line) {
+			lines = append(lines, line)
 		}
 	}
-	return true
+	return lines
 }
 
 // varying matches the parts that differ within a kind: addresses, paths, quoted text, words with digits.

@@ -29,14 +29,10 @@ func (*Availability) Name() string { return "availability" }
 // Check measures the clients' operations without the final reads.
 func (a *Availability) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	e := &checkers.AvailabilityEvidence{Bound: cmp.Or(a.Bound, usualSilence), Nodes: make(map[string]float64)}
-	var all []histories.Operation
+	all := slices.DeleteFunc(histories.Operations(run.History), func(op histories.Operation) bool { return op.Final })
 	byNode := make(map[string][]histories.Operation)
 	succeeded := false
-	for _, op := range histories.Operations(run.History) {
-		if op.Final {
-			continue
-		}
-		all = append(all, op)
+	for _, op := range all {
 		byNode[op.Node] = append(byNode[op.Node], op)
 		succeeded = succeeded || op.Type == histories.OK
 	}
@@ -80,10 +76,13 @@ func writesAmong(all []histories.Operation) []histories.Operation {
 // outages returns the times longer than bound in which clients sent operations and none succeeded, and the share of the
 // remaining time. A time without operations is no outage.
 func outages(operations []histories.Operation, end, bound time.Duration) (list []checkers.Outage, share float64) {
-	served := slices.DeleteFunc(slices.Clone(operations), func(op histories.Operation) bool {
-		return op.Type != histories.OK
-	})
-	slices.SortFunc(served, func(a, b histories.Operation) int { return cmp.Compare(a.Return, b.Return) })
+	var served []time.Duration
+	for i := range operations {
+		if operations[i].Type == histories.OK {
+			served = append(served, operations[i].Return)
+		}
+	}
+	slices.Sort(served)
 	begin := operations[0].Call
 	var out time.Duration
 	// next is the first operation that was called after since.
@@ -101,9 +100,9 @@ func outages(operations []histories.Operation, end, bound time.Duration) (list [
 		}
 	}
 	since := begin
-	for _, op := range served {
-		check(since, op.Return)
-		since = op.Return
+	for _, at := range served {
+		check(since, at)
+		since = at
 	}
 	check(since, end)
 	if end <= begin {

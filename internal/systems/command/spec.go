@@ -411,6 +411,19 @@ func Load(path string) (*Spec, error) {
 // Parse reads and validates the text of a file. Relative paths in it begin at directory, unless the file
 // names another one.
 func Parse(path string, data []byte, directory string) (*Spec, error) {
+	s, err := ParseTested(path, data, directory)
+	if err != nil || s.CopyOf != nil { // the original of a copy has passed this
+		return s, err
+	}
+	if err := s.trySettings(); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, s.withLine(err))
+	}
+	return s, nil
+}
+
+// ParseTested is like [Parse] for a file that is known to work with each value of its settings. Trying those takes most
+// of the time of Parse, and a search reads the file of a built-in system for each test.
+func ParseTested(path string, data []byte, directory string) (*Spec, error) {
 	s := &Spec{text: data}
 	err := yamlfile.DecodeSaved(data, &document{s})
 	if errors.Is(err, yamlfile.ErrEmpty) {
@@ -421,9 +434,6 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 		return nil, fmt.Errorf("%s: %w", path, explained)
 	}
 	err = s.compileAll()
-	if err == nil && s.CopyOf == nil { // the original of a copy has passed this
-		err = s.trySettings()
-	}
 	if err == nil && s.Directory == "" {
 		s.Directory, err = filepath.Abs(directory)
 	}

@@ -65,7 +65,7 @@ type Options struct {
 
 // Spec returns the description of the system.
 func (l Library) Spec() (*command.Spec, error) {
-	return command.Parse(l.Name, slices.Concat(l.File, storeFile), ".")
+	return command.ParseTested(l.Name, slices.Concat(l.File, storeFile), ".")
 }
 
 const maxGroups = 10_000
