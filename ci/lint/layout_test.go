@@ -103,7 +103,7 @@ var mayImport = map[string][]string{
 	"ci/bench/explore":         {"ci/bench/internal", "commands/suite", "results"},
 	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "ci/internal/measure", "commands/bisect", "commands/suite", "harness", "run/rundir", "results"},
 	"ci/bench/realbugs":        {"ci/bench/internal", "ci/internal/measure", "results", "plans", "commands/regress", "harness", "search", "virtual"},
-	"ci/bench/simulate":        {"plans", "harness", "search", "virtual"},
+	"ci/bench/speed":           {"ci/bench/internal", "commands/suite", "results"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},
 	"ci/bench/histories":       {"ci/bench/internal", "histories"},
 	"ci/bench/internal":        {"histories"},

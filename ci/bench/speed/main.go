@@ -1,0 +1,82 @@
+//go:build linux
+
+// Speed compares this tree with an earlier commit. It builds both checkers with the same Go, gives them the same work,
+// and exits with status 1 if a ratio misses its target. Run it in the root of the repository, on idle cores:
+//
+//	go run ./ci/bench/speed [-baseline COMMIT] [-seeds 20] [SYSTEM-FILE...]
+//
+// It measures searches in the simulator for Go, and checker check on a million transactions. Each system file describes
+// a program in another language, whose tests under the supervisor are compared with real processes.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
+)
+
+var (
+	baseline = flag.String("baseline", "5bfeb656", "the `commit` to compare with")
+	seeds    = flag.Int("seeds", 20, "`number` of tests in each search")
+)
+
+func main() {
+	flag.Parse()
+	benchmark.Run("speed", "", run)
+}
+
+func run(ctx context.Context, dir string) (met bool, err error) {
+	older, newer, err := buildBoth(ctx, dir)
+	if err != nil {
+		return false, err
+	}
+	met, err = compareSearches(ctx, older, newer, filepath.Join(dir, "runs"))
+	if err != nil {
+		return false, err
+	}
+	problems := []error{
+		show(ctx, ".", "go", "run", "./ci/bench/histories", "-checker", newer, "-baseline", older),
+	}
+	for _, file := range flag.Args() {
+		fmt.Println(file)
+		problems = append(problems, show(ctx, ".", "go", "run", "./ci/bench/supervised", newer,
+			"--system", file, "--nodes", "3", "--rate", "50", "--time-limit", "6s"))
+	}
+	return met, errors.Join(problems...)
+}
+
+// buildBoth builds the checkers of the baseline and of this tree in a directory.
+func buildBoth(ctx context.Context, dir string) (older, newer string, err error) {
+	source := filepath.Join(dir, "baseline")
+	if err := show(ctx, ".", "git", "clone", "--quiet", "--shared", "--no-checkout", ".", source); err != nil {
+		return "", "", err
+	}
+	if err := show(ctx, source, "git", "checkout", "--quiet", "--detach", *baseline); err != nil {
+		return "", "", err
+	}
+	older = filepath.Join(dir, "older")
+	if err := show(ctx, source, "go", "build", "-trimpath", "-o", older, "./cmd/checker"); err != nil {
+		return "", "", err
+	}
+	newer = filepath.Join(dir, "newer")
+	return older, newer, show(ctx, ".", "go", "build", "-trimpath", "-o", newer, "./cmd/checker")
+}
+
+// show runs a command in a directory, and passes its output on.
+func show(ctx context.Context, dir, program string, args ...string) error {
+	command := exec.CommandContext(ctx, program, args...)
+	command.Dir = dir
+	command.Env = append(os.Environ(), "CGO_ENABLED=0")
+	command.Stdout = os.Stdout
+	command.Stderr = os.Stderr
+	if err := command.Run(); err != nil {
+		return fmt.Errorf("%s: %w", command, err)
+	}
+	return nil
+}
