@@ -48,33 +48,64 @@ type Identity struct {
 	Key         string // ECDSA with P-256, in PKCS #8
 }
 
-// Issue returns the identity with a common name. It is valid as a server and as a client, for loopback and for hosts,
-// which are names or IP addresses.
-func Issue(name string, hosts []string) (Identity, error) {
-	signer := keyOf("authority", "")
-	authority := template("Capsize test authority")
-	authority.IsCA = true
-	authority.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
-	root, err := x509.CreateCertificate(nil, authority, authority, signer.Public(), signer)
+// Authority signs the certificates of a test.
+type Authority struct {
+	certificate *x509.Certificate
+	signer      crypto.Signer
+	// text has the certificate in PEM, followed by those that have signed it.
+	text string
+	// salt is a part of what the keys of the holders are derived from.
+	salt string
+}
+
+// NewAuthority returns the authority of this process.
+func NewAuthority() (Authority, error) {
+	signer := deterministic{keyOf("authority", "")}
+	own := template("Capsize test authority")
+	own.IsCA = true
+	own.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
+	root, err := x509.CreateCertificate(nil, own, own, signer.Public(), signer)
 	if err == nil {
-		authority, err = x509.ParseCertificate(root) // it has the identifier of its key now
+		own, err = x509.ParseCertificate(root) // it has the identifier of its key now
 	}
 	if err != nil {
-		return Identity{}, fmt.Errorf("make the certificate authority: %w", err)
+		return Authority{}, fmt.Errorf("make the certificate authority: %w", err)
 	}
-	key := keyOf("holder", name)
-	leaf, err := x509.CreateCertificate(nil, holderTemplate(name, hosts), authority, key.Public(), signer)
+	return Authority{certificate: own, signer: signer, text: encode("CERTIFICATE", root)}, nil
+}
+
+// ParseAuthority returns the authority whose certificate and private key a text has in PEM.
+func ParseAuthority(text string) (Authority, error) {
+	pair, err := tls.X509KeyPair([]byte(text), []byte(text))
+	if err != nil {
+		return Authority{}, fmt.Errorf("want a certificate and its unencrypted private key in PEM: %w", err)
+	}
+	signer, canSign := pair.PrivateKey.(crypto.Signer)
+	if !canSign || !pair.Leaf.IsCA {
+		return Authority{}, fmt.Errorf("the certificate of %s may not sign others, because it lacks CA:TRUE",
+			pair.Leaf.Subject)
+	}
+	// The secret of a simulation is public, so without the salt anybody could derive a key that this authority trusts.
+	a := Authority{certificate: pair.Leaf, signer: deterministic{signer}, salt: text}
+	for _, der := range pair.Certificate {
+		a.text += encode("CERTIFICATE", der)
+	}
+	return a, nil
+}
+
+// Issue returns the identity with a common name. It is valid as a server and as a client, for loopback and for hosts,
+// which are names or IP addresses.
+func (a Authority) Issue(name string, hosts []string) (Identity, error) {
+	key := keyOf("holder"+a.salt, name)
+	leaf, err := x509.CreateCertificate(nil, holderTemplate(name, hosts), a.certificate, key.Public(), a.signer)
 	if err != nil {
 		return Identity{}, fmt.Errorf("make the certificate of %s: %w", name, err)
 	}
-	private, err := x509.MarshalPKCS8PrivateKey(key.PrivateKey)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return Identity{}, fmt.Errorf("encode the key of %s: %w", name, err)
 	}
-	identity := Identity{
-		Authority: encode("CERTIFICATE", root), Certificate: encode("CERTIFICATE", leaf),
-		Key: encode("PRIVATE KEY", private),
-	}
+	identity := Identity{Authority: a.text, Certificate: encode("CERTIFICATE", leaf), Key: encode("PRIVATE KEY", private)}
 	lines := strings.Split(strings.TrimSpace(identity.Key), "\n")
 	secrets.Add("the key of "+name, strings.Join(lines[1:len(lines)-1], "\n"))
 	return identity, nil
@@ -122,20 +153,20 @@ func encode(kind string, der []byte) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 }
 
-// derivedKey is a key whose signatures are deterministic (RFC 6979).
-type derivedKey struct{ *ecdsa.PrivateKey }
+// deterministic is a key whose signatures need no random numbers (RFC 6979).
+type deterministic struct{ crypto.Signer }
 
-func (k derivedKey) Sign(_ io.Reader, digest []byte, options crypto.SignerOpts) ([]byte, error) {
-	return k.PrivateKey.Sign(nil, digest, options)
+func (k deterministic) Sign(_ io.Reader, digest []byte, options crypto.SignerOpts) ([]byte, error) {
+	return k.Signer.Sign(nil, digest, options)
 }
 
 // keyOf derives a key. One digest in 2^32 is too large for the curve, and is replaced by the next.
-func keyOf(role, name string) derivedKey {
+func keyOf(role, name string) *ecdsa.PrivateKey {
 	digest := sha256.Sum256(fmt.Appendf(nil, "%q %q %q", secret, role, name))
 	for {
 		key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), digest[:])
 		if err == nil {
-			return derivedKey{key}
+			return key
 		}
 		digest = sha256.Sum256(digest[:])
 	}

@@ -112,7 +112,11 @@ func grpcNode(t *testing.T, handler http.HandlerFunc, edits ...string) (*client,
 	must(err)
 	server := httptest.NewUnstartedServer(handler)
 	if spec.usesTLS() {
-		identity, err := certs.Issue("n1", []string{"127.0.0.1"})
+		authority, err := certs.NewAuthority()
+		if err != nil {
+			t.Fatal(err)
+		}
+		identity, err := authority.Issue("n1", []string{"127.0.0.1"})
 		must(err)
 		own, err := identity.ClientConfig()
 		must(err)

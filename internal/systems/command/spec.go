@@ -50,6 +50,9 @@ type Spec struct {
 	Files []File `yaml:"files"`
 	// Ports are the ports that a node binds, by name. The port for clients is named "client".
 	Ports map[string]Port `yaml:"ports"`
+	// Authority is a reference such as secret(file:authority.pem) to the certificate and the private key that sign the
+	// certificates of the nodes and clients. If it is empty, Capsize makes an authority of its own.
+	Authority string `yaml:"authority,omitempty"`
 	// OneAddress is true if the nodes advertise one address, the same for all peers and clients.
 	OneAddress bool `yaml:"one-address"`
 	// PeersByName is true if the nodes find each other by the host names that .Dial then returns, and so survive a change

@@ -12,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/certs"
+	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
 // tlsDir is the directory of a node's certificates, below its own.
@@ -67,17 +68,34 @@ func (s *Spec) scheme(port string) string {
 	return "http://"
 }
 
-// clientTLS is the identity that all clients have. It is zero for a system without TLS.
+// authority returns the authority that the file names, or else Capsize's own.
+func (s *Spec) authority() (certs.Authority, error) {
+	if s.Authority == "" {
+		return certs.NewAuthority()
+	}
+	authority, err := certs.ParseAuthority(secrets.Expand(s.Authority))
+	if err != nil {
+		return authority, fmt.Errorf("authority: %w", err)
+	}
+	return authority, nil
+}
+
+// clientTLS is the identity that all clients have, with its authority. It is zero for a system without TLS.
 type clientTLS struct {
-	identity certs.Identity
-	config   *tls.Config
+	authority certs.Authority
+	identity  certs.Identity
+	config    *tls.Config
 }
 
 func newClientTLS(spec *Spec) (t clientTLS, err error) {
 	if !spec.usesTLS() {
 		return t, nil
 	}
-	t.identity, err = certs.Issue(clusters.Client, nil)
+	t.authority, err = spec.authority()
+	if err != nil {
+		return t, err
+	}
+	t.identity, err = t.authority.Issue(clusters.Client, nil)
 	if err != nil {
 		return t, err
 	}
@@ -111,6 +129,6 @@ func (s *System) certificatesOf(c clusters.Cluster, node string) ([]clusters.Tex
 			add(c.Dial(peer, node, port.Name))
 		}
 	}
-	identity, err := certs.Issue(node, hosts)
+	identity, err := s.tls.authority.Issue(node, hosts)
 	return tlsFilesIn(path.Join(c.Host(node).Dir(), tlsDir)).with(identity), err
 }

@@ -52,6 +52,10 @@ func (s *Spec) checkKeysAreUsed() error {
 	switch {
 	case s.CreatesData != nil && s.Data == "":
 		return errors.New("creates-data: it has no effect without the key data: add that key, or remove this one")
+	case s.Authority != "" && !s.usesTLS():
+		return errors.New("authority: it has no effect, because no port has tls: true")
+	case s.Authority != "" && !authorityReference.MatchString(s.Authority):
+		return errors.New("authority: want a reference such as secret(file:authority.pem), so that no run saves the key")
 	case len(s.Protos) > 0 && !s.UsesGRPC():
 		return errors.New("protos: it has no effect, because no request calls a gRPC method: remove it")
 	case len(s.Protos) == 0 && len(s.ProtoPaths) > 0:
@@ -61,6 +65,8 @@ func (s *Spec) checkKeysAreUsed() error {
 }
 
 var (
+	// authorityReference matches a text that is one reference to a secret.
+	authorityReference = lazy.Compile(`^secret\((env|file):[^)]+\)$`)
 	// namedSetting matches a call of Setting with a name in quotes.
 	namedSetting = lazy.Compile("\\.Setting\\s+[\"`]([^\"`]*)")
 	// otherUseOfSetting matches a call of Setting whose argument is not a name in quotes.

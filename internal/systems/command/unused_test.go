@@ -34,6 +34,7 @@ func TestAPartThatARunWouldSkipIsRefused(t *testing.T) {
 		"start: [node]\nenv: {A: '', B: 2}":                  "",
 		"start: [node, --peer, null]":                        "line 4: an item of the list is empty",
 		"start: [node]\ncreates-data: true":                  "line 5: creates-data: it has no effect",
+		"start: [node]\nauthority: secret(file:ca.pem)":      "line 5: authority: it has no effect",
 		"start: [node]\nproto-paths: [protos]":               "line 5: proto-paths: it has no effect",
 		tick + "vary: {tick: [1, 2]}":                        "",
 		tick + "vary: {tick: [1], tic: [1]}":                 "line 5: vary.tic: its values have no effect",
