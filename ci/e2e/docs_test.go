@@ -53,7 +53,7 @@ func TestCommandsOfTheDocsWork(t *testing.T) {
 				for _, command := range script.skipped {
 					validateCommand(t, command)
 				}
-				if path == "docs/compose.md" || path == "docs/clusters.md" {
+				if path == "docs/system-file.md" || path == "docs/clusters.md" {
 					needDocker(t)
 				}
 				runScript(t, script.run)

@@ -189,12 +189,12 @@ var excuses = []*excuse{
 	},
 	{
 		regexp.MustCompile("^status in which all nodes lead"), regexp.MustCompile("."),
-		"verdicts.md", "All nodes claim to lead the same term before any fault",
+		"verdicts.md", "all nodes claim to lead the same term before any fault",
 	},
 	{
 		regexp.MustCompile("^key groups|^status of several groups"),
 		regexp.MustCompile("^two (leaders|votes|entries)|: (monotonic-writes|writes-follow-reads)$"),
-		"groups.md", "does not name its group may belong to any of them",
+		"administration.md", "does not name its group may belong to any of them",
 	},
 	{
 		regexp.MustCompile("^field attempts"), regexp.MustCompile(": one-value,?-two-revisions$"),
@@ -202,15 +202,15 @@ var excuses = []*excuse{
 	},
 	{
 		regexp.MustCompile("^key status.applied-term"), regexp.MustCompile("^a term that decreases"),
-		"system-file.md", "The term may decrease at a restart.",
+		"administration.md", "the term may then decrease at a restart",
 	},
 	{
 		regexp.MustCompile("^key never-lead"), regexp.MustCompile("^a quorum that does not serve"),
-		"system-file.md", "A quorum that needs one of them does not have to serve",
+		"administration.md", "A quorum that needs a witness does not have to serve",
 	},
 	{
 		regexp.MustCompile("^key flexible-quorums"), regexp.MustCompile("^a leader without a quorum|^a quorum that"),
-		"system-file.md", "if commits or elections need [other quorums than majorities]",
+		"administration.md", "if commits or elections need other quorums than majorities",
 	},
 }
 

@@ -1,4 +1,4 @@
-# The rights that the checker needs in a namespace. See docs/kubernetes.md.
+# The rights that the checker needs in a namespace. See docs/clusters.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: capsize}

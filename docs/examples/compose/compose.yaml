@@ -1,4 +1,4 @@
-# Three reference nodes, from which checker init drafts a system file: see docs/compose.md.
+# Three reference nodes, from which checker init drafts a system file: see docs/system-file.md.
 services:
   store1:
     build: .

@@ -3,7 +3,7 @@
 #   checker conform --system docs/examples/raft/raft.yaml --nodes 3   # is this file right?
 #   checker run --system docs/examples/raft/raft.yaml --nodes 3       # is the system?
 #
-# For your own system, copy this file and change it from top to bottom. docs/system-file.md has every key.
+# For your own system, copy this file and change it from top to bottom. docs/keys.md has every key.
 name: raft-in-python
 files: # copied to the directory of each node, which is {{.Dir}} below
   - from: raft.py
