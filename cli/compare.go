@@ -26,7 +26,7 @@ func newCompare(status *harness.Status) *cobra.Command {
 		Long: `Test several systems with the same workloads, seeds, clients and faults, and
 with the rules of Raft. The result is one table with a column for each system.
 It begins with their verdicts, and has their availability, recovery, throughput
-and latency. The flags are those of checker run. See docs/compare.md.
+and latency. The flags are those of checker run. See docs/systems.md.
 
 A SYSTEM is a system file (mine.yaml) or a name (etcd). A name may have a
 release (etcd@v3.5.2), a working copy (etcd-raft@../raft) or a program

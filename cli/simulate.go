@@ -47,7 +47,7 @@ takes, or runs all of --seeds if you set that. Its page is
 With the --config of a simulated run, the command repeats that run.
 
 Exit status: 0 valid, 1 invalid, 2 unknown, 3 harness failed, 64 wrong usage.
-Several seeds are decided like any search, which docs/explore.md describes.`,
+Several seeds are decided like any search, which docs/verdicts.md describes.`,
 		Example: `  # Try the rules on your own program, and search it for about a minute
   checker simulate --system mine.yaml
 

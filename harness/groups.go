@@ -66,7 +66,7 @@ func (p *resolvedPlan) validateGroups() error {
 	switch {
 	case p.Groups > 0 && groups.Max == 0:
 		return InvalidValue("groups", p.Groups,
-			"none: "+p.system.title+" has a fixed number of Raft groups (docs/groups.md)")
+			"none: "+p.system.title+" has a fixed number of Raft groups (docs/administration.md)")
 	case p.Groups > groups.Max:
 		return InvalidValue("groups", p.Groups, fmt.Sprintf("at most %d for %s", groups.Max, p.system.title))
 	}

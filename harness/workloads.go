@@ -95,7 +95,7 @@ func (p *resolvedPlan) unsupported(client systems.KV, err error) string {
 		return fmt.Sprintf("the system %s does not support it: %v", p.System, err)
 	}
 	supported := p.fitting(func(w workloads.Workload) bool { return workloads.Fits(w, client) == nil })
-	return fmt.Sprintf("%s does not describe its operations (docs/system-file.md); it supports the workloads %s",
+	return fmt.Sprintf("%s does not describe its operations (docs/requests.md); it supports the workloads %s",
 		p.SystemFile, lists.Join(supported, ", ", workloads.Workload.Name))
 }
 

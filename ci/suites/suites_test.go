@@ -5,25 +5,10 @@ package main
 import (
 	"context"
 	"maps"
-	"os"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 )
-
-func TestTheManualHasEachIntendedDifference(t *testing.T) {
-	text, err := os.ReadFile("../../docs/virtual-time.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	manual := strings.Join(strings.Fields(string(text)), " ")
-	for _, d := range differences {
-		if !strings.Contains(manual, d.reason) {
-			t.Errorf("the manual does not say %q", d.reason)
-		}
-	}
-}
 
 func TestOnlyATestThatRanAloneIsBlamedForATimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -30,19 +30,28 @@ type ChangedPlace struct {
 // LineState says why a changed line does not count as run.
 type LineState string
 
-// The states of changed lines, which docs/library.md explains.
+// The states of changed lines. A statement counts as run as soon as a node begins it, even if the node crashes there.
 const (
-	LineNeverRan         LineState = "never-ran"
+	// LineNeverRan means that no node began the statement, called the function or chose the case.
+	LineNeverRan LineState = "never-ran"
+	// LineRemovedUnreached means that code was removed above the line, and no node came to that place.
 	LineRemovedUnreached LineState = "removed-unreached"
-	LineNeverTrue        LineState = "never-true"
-	LineNeverFalse       LineState = "never-false"
-	LineRanInPart        LineState = "ran-in-part"
-	LineNotCompiled      LineState = "not-compiled"
-	LineUncertain        LineState = "uncertain"
-	LineRemoved          LineState = "removed"
-	LineRemovedOutside   LineState = "removed-declaration"
-	LineDeclares         LineState = "declaration"
-	LineGenerated        LineState = "generated"
+	// LineNeverTrue and LineNeverFalse mean that the line ran, but its condition always decided in the same way.
+	LineNeverTrue  LineState = "never-true"
+	LineNeverFalse LineState = "never-false"
+	// LineRanInPart means that an operand of && or ||, or another statement on the same line, never ran.
+	LineRanInPart LineState = "ran-in-part"
+	// LineNotCompiled means that the nodes do not import the package, or that a build constraint excludes the file.
+	LineNotCompiled LineState = "not-compiled"
+	// LineUncertain means that nothing records the line, as for the post statement of a loop.
+	LineUncertain LineState = "uncertain"
+	// LineRemoved means that code was removed above the line, and a node came to that place. The removed code may have
+	// had a condition that no test met.
+	LineRemoved LineState = "removed"
+	// LineRemovedOutside, LineDeclares and LineGenerated are changes of which no test shows whether it depended on them.
+	LineRemovedOutside LineState = "removed-declaration"
+	LineDeclares       LineState = "declaration"
+	LineGenerated      LineState = "generated"
 )
 
 // String returns the place as file:line or file:line-line.

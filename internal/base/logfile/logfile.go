@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// The limits of a log, in bytes. docs/clusters.md states them too.
+// The limits of a log, in bytes. docs/system-file.md states the first one too.
 const (
 	HeadSize = 16 << 20
 	MaxSize  = 32 << 20

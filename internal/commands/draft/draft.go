@@ -125,7 +125,7 @@ func (w *writer) finish(header string) (*Draft, error) {
 	var intro document
 	intro.line("%s", header)
 	intro.comment("", "checker init has drafted this system file from %s. Check its guesses, replace each gap, and "+
-		"then test the file with checker conform. All keys are explained in docs/system-file.md.", lists.And(w.Sources))
+		"then test the file with checker conform. All keys are explained in docs/keys.md.", lists.And(w.Sources))
 	for _, note := range w.Notes {
 		intro.line("#")
 		intro.comment("", "%s", note)

@@ -43,7 +43,7 @@ func (w *writer) writeHTTP() {
 	w.line("  # put: {method: PUT, path: '/kv/{{path .Key}}', body: '{{.Value}}', answers: [{status: 200, means: ok}]}")
 	w.line("  put: %s", gap("the request that writes a key; a body in JSON can use {{json .Key}} and {{json .Value}}"))
 	w.comment("  ", "If your system is no key-value store, list its changes and reads instead: see docs/application.md. "+
-		"For another protocol than HTTP, see docs/grpc.md or docs/client-programs.md.")
+		"For gRPC, see docs/requests.md, and for any other protocol docs/client-programs.md.")
 	w.section("If a node reports its role and term, faults can aim at the leader, and more rules can be tested:")
 	w.line(`# status: {method: GET, path: /status, term: term, leader: '{{eq .Answer.role "leader"}}'}`)
 }
@@ -68,7 +68,7 @@ func (w *writer) listRoutes() {
 }
 
 func (w *writer) writeGRPC(a *api) {
-	w.section("These files declare the gRPC methods below: see docs/grpc.md.")
+	w.section("These files declare the gRPC methods below: see docs/requests.md.")
 	w.listRoutes()
 	w.line("protos: %s", flowList(a.files))
 	if len(a.importPaths) > 0 {

@@ -59,7 +59,7 @@ func (j *Job) fitConfigMap() error {
 
 func secretInManifest(where string, names []string) error {
 	return &harness.UsageError{Reason: fmt.Sprintf("a manifest must not contain secrets, but %s has one (%s): refer to "+
-		"it as secret(env:NAME) or secret(file:PATH) in the system file or the flag (docs/secrets.md)",
+		"it as secret(env:NAME) or secret(file:PATH) in the system file or the flag (docs/system-file.md)",
 		where, strings.Join(names, ", "))}
 }
 

@@ -26,7 +26,7 @@ var usualLeaderLine = regexp.MustCompile(`became leader at term (\d+)`)
 func groupsAreDeclared(ctx context.Context, b *bench) (Outcome, string) {
 	for _, look := range []func(context.Context) string{b.groupsInStatus, b.groupsInLogs, b.groupsInAnswers} {
 		if sign := look(ctx); sign != "" {
-			return Warning, sign + ". If a node has several Raft groups, describe them as docs/groups.md explains"
+			return Warning, sign + ". If a node has several Raft groups, describe them (docs/administration.md)"
 		}
 	}
 	if names := b.Groups.Names; len(names) > 0 {

@@ -16,7 +16,7 @@ name: mystore
 files:
   - from: FILL-IN(such as mystore)
 
-# An image can replace files and start: see docs/compose.md. A Go package lets checker simulate run your system.
+# An image can replace files and start: see docs/system-file.md. A Go package makes checker simulate faster.
 # image: mystore:latest
 # package: ./cmd/mystore
 
@@ -52,7 +52,7 @@ data: FILL-IN(such as data)
 #   not-leader  not executed; the client sends the request to the node that "leader" selects, or to the next one
 #   fail        not executed, and never will be
 #   unknown     indeterminate: may take effect, now or later; also for answers without a rule and for time-outs
-# "Requests and answers" in docs/system-file.md explains the rules, and checker conform proposes missing ones.
+# "Requests and answers" in docs/requests.md explains the rules, and checker conform proposes missing ones.
 client:
   # headers: {Content-Type: application/json}
   get:
@@ -80,8 +80,8 @@ client:
   #     - {status: 200, means: ok}
   #     - {status: 409, means: refused} # add the rules of put for errors too
   # If your system is no key-value store, list its changes and reads instead: see docs/application.md.
-  # For lists, sets, counters, queues and transactions see "Other workloads" in docs/system-file.md.
-  # A system that has only those needs no get and put. For gRPC see docs/grpc.md. For any other protocol,
+  # For lists, sets, counters, queues and transactions see "Other workloads" in docs/requests.md.
+  # A system that has only those needs no get and put. For gRPC see docs/requests.md. For any other protocol,
   # checker init --client python (or go) creates a client program.
 
 # How a node reports its role and term, which many rules need. Remove these lines if it cannot.
