@@ -22,7 +22,7 @@ import (
 
 // slowestPages begin first, so that none of them runs alone at the end.
 var slowestPages = []string{
-	"docs/compare.md", "docs/application.md", "docs/library.md", "docs/reproduce.md",
+	"docs/systems.md", "docs/application.md", "docs/reproduce.md", "docs/system-file.md", "docs/administration.md",
 	"docs/virtual-time.md", "raftnode/README.md", "README.md",
 }
 
