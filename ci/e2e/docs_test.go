@@ -176,7 +176,7 @@ func runScript(t *testing.T, commands string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*callLimit) // a page has several calls, and may compile
+	ctx, cancel := context.WithTimeout(t.Context(), 3*callLimit) // a page has several calls, and may compile
 	defer cancel()
 	shell := exec.CommandContext(ctx, "bash", "-euv", file)
 	shell.Dir, shell.Stdout, shell.Stderr = dir, out, out
