@@ -79,7 +79,7 @@ type Details struct {
 
 // Excuse says why a finding is no evidence against the system.
 type Excuse struct {
-	// Rule is the row in the table of excuses, which docs/verdicts.md has.
+	// Rule is the row in the table of excuses, which docs/checkers.md has.
 	Rule   string `json:"rule" mask:"-"`
 	Reason string `json:"reason"`
 	// Verdict is valid if the finding is allowed or known, and unknown if something else than the system may be its cause.

@@ -15,8 +15,14 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// virtualTime is the place of the faults of checker simulate.
-var virtualTime = schedule.Place{Name: "virtual time", Works: virtual.Simulates}
+// These are the two kinds of virtual time, which have different faults.
+var (
+	withPackage     = schedule.Place{Name: "virtual time, with package", Works: virtual.Simulates}
+	underSupervisor = schedule.Place{
+		Name:  "virtual time, without package",
+		Works: func(f schedule.Fault, params schedule.Params) bool { return whyNotSupervised(f.About(), params) == "" },
+	}
+)
 
 func newFaults() *cobra.Command {
 	var markdown bool
@@ -29,8 +35,7 @@ tests which of them a cluster supports.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if markdown {
-				_, err := io.WriteString(cmd.OutOrStdout(), schedule.ReferenceWith(virtualTime))
-				return err
+				return writeReference(cmd.OutOrStdout(), faultsTemplates, "faults.md", newFaultsPage())
 			}
 			if len(names) == 0 {
 				return printWrapped(cmd.OutOrStdout(), faultList())
@@ -95,7 +100,9 @@ func faultList() string {
 			return virtual.Simulates(f, about.WithDefaults(nil))
 		}),
 		"A system file without package has the faults of a local cluster there, except: " +
-			namesIf(func(_ schedule.Fault, about schedule.About) bool { return whyNotSupervised(about) != "" }),
+			namesIf(func(f schedule.Fault, about schedule.About) bool {
+				return !underSupervisor.Works(f, about.WithDefaults(nil))
+			}),
 		"checker faults NAME says what a fault does and where it works.\n",
 	}, "\n\n")
 }
@@ -111,24 +118,31 @@ func writeFault(out io.Writer, fault schedule.Fault) {
 		random = ", never at random"
 	}
 	fmt.Fprintf(out, "%s  (group %s%s)\n    %s\n", about.Name, about.Group, random, about.Meaning)
+	fmt.Fprintf(out, "    default target: %s\n", about.Target(about.WithDefaults(nil)))
 	for _, p := range about.Params {
 		writeParam(out, p)
 	}
-	for _, where := range schedule.Where(fault, virtualTime) {
-		fmt.Fprintf(out, "    %s: %s\n", where.Place, strings.ReplaceAll(where.How, "`", ""))
+	for _, breach := range schedule.Breaches() {
+		if breach.Fault == about.Name {
+			fmt.Fprintf(out, "    %s: breaks the assumption that %s\n", strings.ReplaceAll(breach.Faults, "`", ""), breach.Why)
+		}
 	}
-	if why := whyNotSupervised(about); why != "" {
-		fmt.Fprintf(out, "    virtual time, without package: no, because %s\n", why)
+	for _, where := range schedule.Where(fault, withPackage, underSupervisor) {
+		how := strings.ReplaceAll(where.How, "`", "")
+		if why := whyNotSupervised(about, about.WithDefaults(nil)); why != "" && where.Place == underSupervisor.Name {
+			how += ", because " + why
+		}
+		fmt.Fprintf(out, "    %s: %s\n", where.Place, how)
 	}
 	fmt.Fprintln(out)
 }
 
 // whyNotSupervised returns why a fault of a local cluster does not work under the supervisor; "" if it does.
-func whyNotSupervised(about schedule.About) string {
+func whyNotSupervised(about schedule.About, params schedule.Params) string {
 	if about.Needs == nil {
 		return ""
 	}
-	for _, ability := range about.Needs(about.WithDefaults(nil)) {
+	for _, ability := range about.Needs(params) {
 		if why := unsupervised.Abilities[ability]; why != "" {
 			return why
 		}

@@ -31,31 +31,31 @@ var aboutSystems = map[string]string{
 
 // aboutWorkloads says what the clients of the built-in workloads do.
 var aboutWorkloads = map[string]string{
-	"bank":                  "transfer between accounts in transactions",
-	"broadcast":             "spread messages to all nodes (Maelstrom)",
-	"contention":            "compete for one register by compare-and-swap",
-	"counter":               "add to counters and read them",
-	"echo":                  "send messages that the node returns (Maelstrom)",
-	"g-counter":             "add to an eventually consistent counter (Maelstrom)",
-	"g-set":                 "add to an eventually consistent set (Maelstrom)",
-	"kafka":                 "append to logs, poll them, commit offsets (Maelstrom)",
-	"list-append":           "append to lists and read them",
-	"list-transactions":     "append to lists and read them in transactions",
-	"local-reads":           "as register, with reads of a node's local state",
-	"application":           "send an application's own requests (system file)",
-	"pairs":                 "read back an application's changes (system file)",
-	"plain-lock":            "acquire, renew and release locks (system file)",
-	"lock":                  "acquire a lock and write what it protects",
-	"members-register":      "as register, and move on from nodes that were removed",
-	"pn-counter":            "as g-counter, and subtract too (Maelstrom)",
-	"queue":                 "enqueue and dequeue",
-	"ranges":                "put, delete and read ranges of keys",
-	"register":              "read, write and compare-and-swap registers (default)",
-	"register-transactions": "read and write registers in transactions",
-	"set":                   "add to sets and read them",
-	"stale-reads":           "as register, and some reads may be stale",
-	"unique-ids":            "request identifiers, which must differ",
-	"watch":                 "change keys and watch the changes",
+	"application":           "Clients send the application's own changes and reads, which its system file lists.",
+	"bank":                  "Clients transfer money between accounts in transactions.",
+	"broadcast":             "Clients spread messages to all of Maelstrom's nodes.",
+	"contention":            "Clients compete for one register by compare-and-swap.",
+	"counter":               "Clients add to counters and read them.",
+	"echo":                  "Clients send messages that Maelstrom's nodes return.",
+	"g-counter":             "Clients add to an eventually consistent counter of Maelstrom's nodes.",
+	"g-set":                 "Clients add to an eventually consistent set of Maelstrom's nodes.",
+	"kafka":                 "Clients append to logs of Maelstrom's nodes, poll them and commit offsets.",
+	"list-append":           "Clients append to lists and read them.",
+	"list-transactions":     "Clients append to lists and read them in transactions.",
+	"local-reads":           "Clients use registers, and read a node's local state, which must be current.",
+	"lock":                  "Clients acquire a lock, and write what it protects only while they hold it.",
+	"members-register":      "Clients use registers, and move on from nodes that were removed.",
+	"pairs":                 "Clients read back the changes that the system file lists.",
+	"plain-lock":            "Clients acquire, renew and release the locks of a system file.",
+	"pn-counter":            "Clients add to and subtract from an eventually consistent counter of Maelstrom's nodes.",
+	"queue":                 "Clients enqueue and dequeue.",
+	"ranges":                "Clients put, delete and read ranges of keys.",
+	"register":              "Clients read, write and compare-and-swap registers. This is the default.",
+	"register-transactions": "Clients read and write registers in transactions.",
+	"set":                   "Clients add to sets and read them.",
+	"stale-reads":           "Clients use registers, and some reads may return old, committed values.",
+	"unique-ids":            "Clients request identifiers, which must differ.",
+	"watch":                 "Half of the clients change keys, and half watch the changes.",
 }
 
 func newSystems() *cobra.Command {
@@ -71,9 +71,8 @@ func newSystems() *cobra.Command {
 func newWorkloads() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "workloads", Short: "List the workloads", Args: cobra.NoArgs, SuggestFor: []string{"list"},
-		Long: `List all workloads, or with --system those that this system supports. A
-workload with the mark (Maelstrom) is for programs that speak that protocol, and
-one with (system file) needs its requests in such a file.`,
+		Long: `List all workloads, or with --system those that this system supports.
+docs/checkers.md says how each one is judged.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, from, err := configure(cmd)
 			if err != nil {
@@ -95,7 +94,7 @@ one with (system file) needs its requests in such a file.`,
 				return from.withOrigin(err)
 			}
 			about := func(name string) string { return aboutWorkloads[name] }
-			return printWrapped(cmd.OutOrStdout(), twoColumns("WORKLOAD", "WHAT THE CLIENTS DO", names, about))
+			return printWrapped(cmd.OutOrStdout(), twoColumns("WORKLOAD", "WHAT HAPPENS", names, about))
 		},
 	}
 	addPlanFlags(cmd)

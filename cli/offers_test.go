@@ -106,12 +106,12 @@ func TestEachListedWorkloadIsAcceptedWithWhatItsRowAsksFor(t *testing.T) {
 	}
 	for _, name := range firstColumn(printed(t, "workloads")) {
 		flags := []string{"--workload", name}
-		if strings.Contains(aboutWorkloads[name], "(Maelstrom)") {
+		if strings.Contains(aboutWorkloads[name], "Maelstrom") {
 			flags = append(flags, "--system=maelstrom", "--node-binary", program)
 		}
 		err := refusalOf(flags...)
 		needsFile := err != nil && strings.Contains(err.Error(), "in a system file")
-		if needsFile != strings.Contains(aboutWorkloads[name], "(system file)") || err != nil && !needsFile {
+		if needsFile != strings.Contains(aboutWorkloads[name], "system file") || err != nil && !needsFile {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -124,7 +124,7 @@ func TestEachListedWorkloadIsAcceptedWithWhatItsRowAsksFor(t *testing.T) {
 
 func TestEachListedRuleAndTopicCanBeSelected(t *testing.T) {
 	for line := range strings.Lines(printed(t, "rules --list")) {
-		if err := search.CheckRuleNames(strings.Fields(line)[:1]); err != nil {
+		if _, err := search.SelectRules(strings.Fields(line)[:1]); err != nil {
 			t.Error(err)
 		}
 	}

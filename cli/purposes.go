@@ -10,7 +10,7 @@ import (
 // purpose leads from what a user wants to a command line, which lacks the name of the program.
 type purpose struct{ goal, command string }
 
-// purposes is the table with which both the help and docs/command-line.md begin.
+// purposes is the table with which the help begins.
 var purposes = []purpose{
 	{"see a test of the reference Raft", "run"},
 	{"test a lab of MIT's 6.5840", "lab DIRECTORY"},

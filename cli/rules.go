@@ -2,17 +2,13 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
-	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func newRules(status *harness.Status) *cobra.Command {
@@ -44,7 +40,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if list {
-				return listRules(cmd.OutOrStdout())
+				return listRules(cmd.OutOrStdout(), names)
 			}
 			if err := completeRules(cmd, &options); err != nil {
 				return err
@@ -66,7 +62,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&list, "list", false, "print the rules instead of testing them")
+	f.BoolVar(&list, "list", false, "print the rules instead of testing them, and the scripts of those that you name")
 	f.DurationVar(&options.RulesBudget, "budget", 0, "time for the calibration and the scripts; 0 for no limit")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	addJSONFlag(cmd, "print the result as JSON")
@@ -90,17 +86,5 @@ func completeRules(cmd *cobra.Command, o *search.Options) error {
 	}
 	plan, err := resolve(cmd)
 	o.Plan = plan
-	return err
-}
-
-func listRules(out io.Writer) error {
-	var rows [][]string
-	for i, rule := range rules.All {
-		if i == 0 || rule.Topic != rules.All[i-1].Topic {
-			rows = append(rows, []string{rule.Topic})
-		}
-		rows = append(rows, []string{"  " + rule.Name, fmt.Sprintf("%s (%s)", rule.Statement, rule.Section)})
-	}
-	_, err := io.WriteString(out, reports.Table(rows))
 	return err
 }

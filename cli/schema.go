@@ -57,6 +57,12 @@ values. The rules that relate one key to another are checked by a run.`,
 
 // schemaOf returns the schema of one of the fileTypes as JSON.
 func schemaOf(kind string) []byte {
+	data, _ := json.MarshalIndent(fileSchema(kind), "", "  ") // only strings, numbers and booleans
+	return append(data, '\n')
+}
+
+// fileSchema returns the schema of one of the fileTypes.
+func fileSchema(kind string) *schema.Schema {
 	s := schema.For(fileTypes[kind], "A "+kind+" file of Capsize", schema.Refinements{
 		"command.Spec":    refineSystem,
 		"command.Request": withKeep,
@@ -71,8 +77,7 @@ func schemaOf(kind string) []byte {
 		s.Required = []string{"name", "ports", "client"}
 		s.AnyOf = []*schema.Schema{{Required: []string{"start"}}, {Required: []string{"image"}}}
 	}
-	data, _ := json.MarshalIndent(s, "", "  ") // only strings, numbers and booleans
-	return append(data, '\n')
+	return s
 }
 
 // valueOf returns the schema of a value of a plan's key. The lists of other keys are only examples: a system may be a
@@ -123,7 +128,8 @@ func refineSystem(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
 // withKeep adds the key of the request that acquires a plain lock.
 func withKeep(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
 	s.Properties["keep"] = of(reflect.TypeFor[map[string]string]())
-	s.Properties["keep"].Description = "Selects values for release and renew. Only acquire of plain-lock has this key."
+	s.Properties["keep"].Description = "`keep` selects values for `release` and `renew`, " +
+		"only in `acquire` of `plain-lock`."
 }
 
 // refineStep allows the parameters of the step's fault.

@@ -1,24 +1,16 @@
 package lint
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/nightly"
-	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // docTexts returns the text of each page for people, by its path in the repository.
@@ -41,60 +33,13 @@ func docTexts(t *testing.T) map[string]string {
 	return texts
 }
 
-func TestTheDocsListEverySystemWorkloadAndChecker(t *testing.T) {
-	texts := docTexts(t)
-	for page, names := range map[string][]string{
-		"docs/systems.md":   harness.Systems(),
-		"docs/workloads.md": harness.Workloads(),
-		"docs/checkers.md":  checkerNames(t),
-	} {
-		for _, name := range names {
-			if !regexp.MustCompile("(?m)^\\|[^|]*`" + regexp.QuoteMeta(name) + "`[^|]*\\|").MatchString(texts[page]) {
-				t.Errorf("no table of %s has a row for %s", page, name)
-			}
+func TestTheDocsListEverySystem(t *testing.T) {
+	page := docTexts(t)["docs/systems.md"]
+	for _, name := range harness.Systems() {
+		if !regexp.MustCompile("(?m)^\\|[^|]*`" + regexp.QuoteMeta(name) + "`[^|]*\\|").MatchString(page) {
+			t.Errorf("no table of docs/systems.md has a row for %s", name)
 		}
 	}
-}
-
-func TestTheDocsExplainEveryKeyOfAFile(t *testing.T) {
-	texts := docTexts(t)
-	for _, linked := range []string{"administration", "application", "client-programs", "groups", "workloads"} { // inner keys
-		texts["docs/system-file.md"] += texts["docs/"+linked+".md"]
-	}
-	for page, file := range map[string]reflect.Type{
-		"docs/system-file.md": reflect.TypeFor[command.Spec](),
-		"docs/nightly.md":     reflect.TypeFor[nightly.Matrix](),
-	} {
-		for _, key := range yamlKeys(file) {
-			if !regexp.MustCompile("[`.]" + key + "`|\\b" + key + ":").MatchString(texts[page]) {
-				t.Errorf("%s does not mention the key %s", page, key)
-			}
-		}
-	}
-}
-
-// yamlKeys returns the keys of a struct and of those in it. outer are the structs around it, which it may contain again.
-func yamlKeys(of reflect.Type, outer ...reflect.Type) []string {
-	if slices.Contains(outer, of) {
-		return nil
-	}
-	switch of.Kind() {
-	case reflect.Pointer, reflect.Slice, reflect.Map:
-		return yamlKeys(of.Elem(), outer...)
-	case reflect.Struct:
-		var keys []string
-		for field := range of.Fields() {
-			key, inline, tagged := strings.Cut(field.Tag.Get("yaml"), ",")
-			if key != "" && key != "-" {
-				keys = append(keys, key)
-			}
-			if key != "" || tagged && inline == "inline" {
-				keys = append(keys, yamlKeys(field.Type, append(outer, of)...)...)
-			}
-		}
-		return keys
-	}
-	return nil
 }
 
 func TestTheArchitecturePageDescribesEveryFolder(t *testing.T) {
@@ -116,67 +61,6 @@ func TestTheArchitecturePageDescribesEveryFolder(t *testing.T) {
 			}
 		}
 	}
-}
-
-// checkerNames returns the names that results in a verdict can have: what the method Name of each type returns that
-// also has a method Check.
-func checkerNames(t *testing.T) []string {
-	t.Helper()
-	checks, named := make(map[string]bool), make(map[string]string) // by directory and type
-	for _, dir := range []string{"checkers", "internal/checkers", "workloads", "harness"} {
-		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, entry fs.DirEntry, err error) error {
-			isForTests := strings.HasSuffix(path, "_test.go") || filepath.Base(filepath.Dir(path)) == "checktest"
-			if err != nil || !strings.HasSuffix(path, ".go") || isForTests {
-				return err
-			}
-			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-			if err != nil {
-				return err
-			}
-			for _, declaration := range file.Decls {
-				method, ok := declaration.(*ast.FuncDecl)
-				if !ok || method.Recv == nil {
-					continue
-				}
-				key := filepath.Dir(path) + "." + receiver(method)
-				switch method.Name.Name {
-				case "Check":
-					checks[key] = true
-				case "Name":
-					named[key] = literal(method.Body)
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	var names []string
-	for key := range checks {
-		if name := named[key]; name != "" {
-			names = append(names, name)
-		}
-	}
-	if len(names) < 15 {
-		t.Errorf("only %d checkers found: %v", len(names), names)
-	}
-	slices.Sort(names)
-	return names
-}
-
-// literal returns the string that a function of one line returns.
-func literal(body *ast.BlockStmt) string {
-	if len(body.List) != 1 {
-		return ""
-	}
-	if result, ok := body.List[0].(*ast.ReturnStmt); ok && len(result.Results) == 1 {
-		if text, ok := result.Results[0].(*ast.BasicLit); ok {
-			value, _ := strconv.Unquote(text.Value)
-			return value
-		}
-	}
-	return ""
 }
 
 var (
@@ -242,8 +126,8 @@ const longestLine = 120
 
 func TestPagesHaveShortLinesAndFencedBlocks(t *testing.T) {
 	for page, text := range docTexts(t) {
-		if page == "docs/faults.md" {
-			continue // generated, a line a paragraph
+		if strings.Contains(text, "\n<!-- generated: go test ./cli -run Reference -update -->\n") {
+			continue // Each description has one line.
 		}
 		for line := range strings.Lines(docBlock.ReplaceAllString(text, "")) {
 			line = strings.TrimSuffix(line, "\n")

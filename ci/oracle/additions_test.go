@@ -185,7 +185,7 @@ type excuse struct {
 var excuses = []*excuse{
 	{
 		regexp.MustCompile("^trace (of all nodes|from a shared clock)"), regexp.MustCompile(": invariant-I[59]$"),
-		"checkers.md", "if the complete traces of all nodes satisfy an invariant, Capsize ignores statuses",
+		"checkers.md", "If the complete traces of all nodes satisfy an invariant, Capsize ignores statuses",
 	},
 	{
 		regexp.MustCompile("^status in which all nodes lead"), regexp.MustCompile("."),

@@ -6,7 +6,17 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
-// This file has the rules of the section "Revisions" in docs/checkers.md.
+// This file has the rules for revisions:
+//
+//   - An operation has no lower revision than one on its key that ended before it began, and a change other than a
+//     dequeue has a higher one. Stale reads may lag, and weaker models omit this rule.
+//   - The same holds within each process, whose change also has a higher revision than it has seen of any other key in
+//     its Raft group. A process that has seen a revision of a key does not find that key empty and without a revision,
+//     unless a client deletes it.
+//   - All answers with one revision of a register agree on its value, and all answers with one value on its revision.
+//
+// Some systems give the revision of the whole store if they have no value to report. So only the first two rules apply
+// to the revision of a read that finds nothing, and only the first to that of a refusal without a value.
 
 // hasPair reports whether two operations that both have a revision are in some relation.
 func hasPair(h history, related func(a, b *operation) bool) bool {

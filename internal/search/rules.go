@@ -31,18 +31,12 @@ const noBudget = 24 * time.Hour
 // selects a rule or a topic, and without names all rules run. The scripts choose the faults, the workload and the
 // number of nodes, whatever the plan has.
 func Rules(ctx context.Context, runner trial.Runner, o Options, names []string) (*results.Exploration, error) {
-	selected, err := selectRules(names)
+	selected, err := SelectRules(names)
 	if err != nil {
 		return nil, err
 	}
 	o.namedRules = names
 	return RunRules(ctx, runner, o, selected)
-}
-
-// CheckRuleNames returns the [plans.UsageError] that [Rules] would return for some names, or nil.
-func CheckRuleNames(names []string) error {
-	_, err := selectRules(names)
-	return err
 }
 
 // RunRules is like [Rules], but does not demand that each of the rules is reached. The list may be empty, but not nil,
@@ -69,9 +63,9 @@ func planOfRules(plan plans.Plan) plans.Plan {
 	return plan.WithGiven(set)
 }
 
-// selectRules returns the rules that have one of the names as their name or topic, or all rules if there are no names.
-// An unknown name is a usage error.
-func selectRules(names []string) ([]rules.Rule, error) {
+// SelectRules returns the rules that have one of the names as their name or topic, or all rules if there are no names.
+// An unknown name is a [plans.UsageError].
+func SelectRules(names []string) ([]rules.Rule, error) {
 	var valid []string
 	for _, rule := range rules.All {
 		valid = append(valid, rule.Name, rule.Topic)

@@ -19,7 +19,7 @@ import (
 
 func TestRulesAreSelectedByNameOrTopic(t *testing.T) {
 	// The topic has two rules. One of them is also selected by its name, and must not be returned twice.
-	selected, err := selectRules([]string{"transfers", "late-vote", "failed-transfer-ends"})
+	selected, err := SelectRules([]string{"transfers", "late-vote", "failed-transfer-ends"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestRulesAreSelectedByNameOrTopic(t *testing.T) {
 
 func TestAMisspelledRuleGetsASuggestion(t *testing.T) {
 	const want = `"late-vote"`
-	if _, err := selectRules([]string{"late-voet"}); err == nil || !strings.Contains(err.Error(), want) {
+	if _, err := SelectRules([]string{"late-voet"}); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("the error is %v, want one that suggests %s", err, want)
 	}
 }

@@ -10,12 +10,14 @@ import (
 
 // Demand is a number of faults that must take effect in a run, or its verdict is unknown.
 type Demand struct {
-	Fault  string            `yaml:"fault,omitempty"`  // a fault or a group; empty: any
-	Params map[string]string `yaml:"params,omitempty"` // that the step must have: kind: halves
-	// Leader is "hit" if the leader must be among the targets, or the side of a partition on which it must be,
-	// "minority" or "majority"; empty: any.
+	// Fault is the fault or group that counts. By default any does.
+	Fault string `yaml:"fault,omitempty"`
+	// Params has the parameters that such a step must have.
+	Params map[string]string `yaml:"params,omitempty"`
+	// Leader is `hit` if the leader must be a target, or its side in a partition: `minority` or `majority`.
 	Leader string `yaml:"leader,omitempty"`
-	Times  int    `yaml:"times,omitempty"` // at least; 0 means 1
+	// Times is the least number of these faults. The default is 1.
+	Times int `yaml:"times,omitempty"`
 	// InForce is the least time for which these faults must be active, in total.
 	InForce time.Duration `yaml:"in-force,omitempty"`
 	// Operations is the least number of operations that must be in flight when these faults take effect, in total.

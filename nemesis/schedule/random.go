@@ -10,19 +10,20 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// RandomSteps is a part of a schedule that is chosen at random: faults of these groups, about one in each interval.
+// RandomSteps is a part of a schedule that is chosen at random.
 type RandomSteps struct {
-	From     []string      `yaml:"from"`     // groups ("partition", "disk", "all"), scenarios or faults
-	Interval time.Duration `yaml:"interval"` // one begins in about each
-	// At and Duration bound the time in which faults are active. Without a Duration that is the whole run, except for a
-	// quiet tenth at either end.
-	At       time.Duration `yaml:"at,omitempty"`
+	// From lists groups, faults or scenarios.
+	From []string `yaml:"from"`
+	// Interval is the average time between the starts of two faults.
+	Interval time.Duration `yaml:"interval"`
+	// At is when the part begins.
+	At time.Duration `yaml:"at,omitempty"`
+	// Duration is how long it lasts. The default is the whole run, except for a quiet tenth at either end.
 	Duration time.Duration `yaml:"duration,omitempty"`
-	// Overlap is how many faults may be active at the same time; 0 means 1.
+	// Overlap is how many faults may be active at the same time. The default is 1.
 	Overlap int `yaml:"overlap,omitempty"`
-	// Swarm chooses from a random part of the faults, parameters and targets, at a random pace. Each run then is a
-	// different test, and many runs reach rare combinations that a choice from everything never does (Groce et al.,
-	// "Swarm Testing", ISSTA 2012).
+	// Swarm is true if each run uses a random part of the faults, parameters and targets, at a random pace. Many runs
+	// then reach rare combinations (Groce et al., "Swarm Testing", ISSTA 2012).
 	Swarm bool `yaml:"swarm,omitempty"`
 }
 

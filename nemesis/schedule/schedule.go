@@ -32,50 +32,57 @@ import (
 
 // Schedule is the list of faults of a run, ordered by time. It is saved with the run as schedule.yaml.
 type Schedule struct {
-	Seed uint64 `yaml:"seed"` // of random steps and random targets; 0: that of the run
-	// OutageLimit is how long faults may prevent every majority from working: then the newest of them are healed early.
-	// 0 sets no limit.
+	// Seed chooses the random steps and targets. The default is the seed of the run.
+	Seed uint64 `yaml:"seed"`
+	// OutageLimit is how long faults may keep every majority from working before the newest are healed early. By default
+	// there is no limit.
 	OutageLimit time.Duration `yaml:"outage-limit,omitempty"`
-	// Prepared names those of [Preparations] that the nodes get under the supervisor even if no step needs them, or is
-	// "none". Such a preparation changes the whole history, so it must stay when the last step that needs it is removed.
+	// Prepared lists what the nodes are prepared for under the supervisor even if no step needs it, such as `[clock,
+	// disk]`, or is `none`. A preparation changes the whole history, so it must stay when its last step is removed.
 	Prepared []string `yaml:"prepared,omitempty,flow"`
-	// Random are the parts that a run replaces by steps. A saved schedule has none.
+	// Random lists the parts that a run replaces by random steps.
 	Random []RandomSteps `yaml:"draw,omitempty"`
-	Steps  []Step        `yaml:"steps"`
-	// Coverage is what must take effect, or the run is unknown.
+	// Steps lists the faults, ordered by time. A schedule without faults must have an empty list.
+	Steps []Step `yaml:"steps"`
+	// Coverage lists what must take effect, or the run is unknown.
 	Coverage []Demand `yaml:"coverage,omitempty"`
-	// Script, if not nil, chooses the faults instead of Random and Steps.
+	// Script plays the script of a rule, instead of Random and Steps.
 	Script *Script `yaml:"script,omitempty"`
 	// Part is set by [Schedule.Only].
 	Part Part `yaml:"-"`
 }
 
-// Step is one fault: injected At after the clients begin, and healed Duration later. Steps may overlap. With When it is
-// injected at the first such event after At, and with Until healed at such an event, after Duration at the latest.
+// Step is one fault, which is injected and later healed. Steps may overlap.
 type Step struct {
-	At       time.Duration `yaml:"at"`
+	// At is when the fault is injected, counted from the start of the clients.
+	At time.Duration `yaml:"at"`
+	// Duration is how long the fault lasts.
 	Duration time.Duration `yaml:"duration"`
-	Fault    string        `yaml:"fault"` // "partition", "pause", "clock" …
-	// a role, or names joined by commas; resolved when the step begins
-	Target string            `yaml:"target"`
-	Params map[string]string `yaml:"params,omitempty"` // of the fault: kind: halves
-	Group  string            `yaml:"group,omitempty"`  // the Raft group of roles and triggers; empty: the main one
-	When   *Trigger          `yaml:"when,omitempty"`
-	Until  *Trigger          `yaml:"until,omitempty"`
-	Delay  time.Duration     `yaml:"delay,omitempty"` // from the event of When to the injection
+	// Fault is the name of the fault.
+	Fault string `yaml:"fault"`
+	// Target is a role, which is resolved when the step begins, or a list of nodes such as `n1,n3`.
+	Target string `yaml:"target"`
+	// Params has the parameters of the fault, as in `{kind: halves}`.
+	Params map[string]string `yaml:"params,omitempty"`
+	// Group is the Raft group of the roles and events. The default is the main group, which the seed chooses.
+	Group string `yaml:"group,omitempty"`
+	// When postpones the fault until the first such event after At. If that never happens, a written step makes the run
+	// unknown.
+	When *Trigger `yaml:"when,omitempty"`
+	// Until heals the fault at such an event, or after Duration at the latest.
+	Until *Trigger `yaml:"until,omitempty"`
+	// Delay is the time from the event of When to the injection.
+	Delay time.Duration `yaml:"delay,omitempty"`
 	// AfterRecovery postpones this step and all later ones until the earlier steps have ended, and every node serves and
-	// has caught up. A simulation inside go test keeps to At.
+	// has caught up. A simulation inside `go test` ignores it.
 	AfterRecovery bool `yaml:"after-recovery,omitempty"`
-	// DuringStart lets At count from the first start of the nodes. The clients and the other steps begin only when all
-	// such steps are healed and the cluster has formed. In a simulation inside go test they begin with the nodes in
-	// any case.
+	// DuringStart lets At count from the first start of the nodes. The clients begin only when such steps are healed and
+	// the cluster has formed, except in a simulation inside `go test`.
 	DuringStart bool `yaml:"during-start,omitempty"`
-	// Entry is set for random steps alone: the entry of [RandomSteps].From for which the step was chosen, or all
-	// entries in a swarm. A random step may be skipped because of other active faults, a step that a person wrote may
-	// not.
+	// Entry marks a random step with the entry of `from` for which it was chosen. Only such a step may be skipped because
+	// of other faults.
 	Entry string `yaml:"drawn,omitempty"`
-	// Lane, unless 0, orders random steps: a step begins when the step before it in the same lane is healed, later than
-	// At if necessary, or not at all.
+	// Lane orders random steps. A step begins only when the one before it in the same lane is healed.
 	Lane int `yaml:"lane,omitempty"`
 }
 

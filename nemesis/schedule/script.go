@@ -5,15 +5,16 @@ import (
 	"time"
 )
 
-// Script replaces the steps of a schedule, and the operations of the workload, by the script of a rule of Raft. A
-// script chooses each step while it runs, by what it has observed. docs/rules.md lists the rules.
+// Script replaces the steps, and the operations of the workload, by the script of a rule of Raft.
 type Script struct {
+	// Rule is the name of the script: see docs/rules.md.
 	Rule string `yaml:"rule"`
-	// Election is about how long the system takes to replace a leader. It is the script's unit of time; 0: a second.
+	// Election is about how long the system takes to replace a leader, which is the script's unit of time. The default is
+	// a second.
 	Election time.Duration `yaml:"election,omitempty"`
-	// Resets says that the cluster can reset connections, so that the script may also lose the data of a cut link.
+	// Resets is true if the script may reset connections, and so lose the data of a cut link.
 	Resets bool `yaml:"resets,omitempty"`
-	// May names what the script may use besides the faults that it needs, such as "restarts" or "removals".
+	// May lists the further rounds and optional faults that the script may use.
 	May []string `yaml:"may,omitempty,flow"`
 	// Faults has a step for each kind of fault that the script may inject. A run derives them from the rule.
 	Faults []Step `yaml:"-"`

@@ -9,11 +9,16 @@ import (
 	"sync"
 )
 
-// Trigger is an event at which a step begins or ends. Exactly one of its fields is set.
+// Trigger is an event at which a step begins or ends. An event has exactly one key, and a real run notices it up to 100
+// ms late.
 type Trigger struct {
-	Log   string `yaml:"log,omitempty"`   // a node logs a line that this regular expression matches
-	Trace string `yaml:"trace,omitempty"` // a node records this kind of event in its trace: "Leader"
-	State string `yaml:"state,omitempty"` // the cluster enters this state, which docs/faults.md lists
+	// Log is a regular expression for a line that a node logs.
+	Log string `yaml:"log,omitempty"`
+	// Trace is a kind of event in a node's trace, such as `Leader`. It needs a Go program in virtual time.
+	Trace string `yaml:"trace,omitempty"`
+	// State is `elected` (a node begins to lead), `two-leaders`, `leaderless`, or `acknowledged` (a client learns that
+	// its update has succeeded).
+	State string `yaml:"state,omitempty"`
 }
 
 // States of a cluster that can be a trigger.

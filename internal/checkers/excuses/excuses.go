@@ -1,7 +1,7 @@
 // Package excuses has the table that decides whether a finding counts against the system.
 //
 // [ApplyExcuses] gives each finding the first row that covers it. A row declares its ground and no verdict, so a guess
-// cannot make a run valid. docs/verdicts.md prints the table.
+// cannot make a run valid. docs/checkers.md prints the table.
 //
 // To add an excuse, write a method of [Excuser] with its counter-example above it, list it in the table, and add a case
 // in which it applies and one in which it does not to cases_test.go.
@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
@@ -32,7 +33,7 @@ type row struct {
 
 	// isDoubt is set if the reason comes from a [doubts.Doubt], whose author has worded the advice for its case.
 	isDoubt bool
-	// what describes the findings that the row covers, for the table in docs/verdicts.md.
+	// what describes the findings that the row covers, for docs/checkers.md.
 	what string
 }
 
@@ -73,13 +74,13 @@ var table = []row{
 	{
 		excuse:  grounds.ByFact("injected-error"),
 		classes: onlyCrash, reason: (*Excuser).injectedError, allowsExit: true,
-		what: "A process [stops at the error](#a-node-that-stops-under-a-fault) that an active fault injects. If it " +
+		what: "A process stops at the error that an active fault injects. If it " +
 			"names the error, it may stop up to 2 s after healing.",
 	},
 	{
 		excuse:  grounds.ByFact("watchdog"),
 		classes: onlyCrash, reason: (*Excuser).watchdog, allowsExit: true,
-		what: "The [watchdog](#a-node-that-stops-under-a-fault) of a process ends it while a fault stalls its disk.",
+		what: "The watchdog of a process ends it while a fault stalls its disk.",
 	},
 	{
 		excuse:  grounds.ByFact("removal"),
@@ -116,13 +117,13 @@ var table = []row{
 	{
 		excuse:  grounds.ByStatement("known"),
 		classes: everyClass, reason: (*Excuser).known,
-		what: "An entry of [`known`](system-file.md#known-findings) matches the finding. A shipped entry, or one of " +
+		what: "An entry of `known` matches the finding. A shipped entry, or one of " +
 			"the kind `any`, covers nothing from before its cause, its fault or its log line.",
 	},
 	{
 		excuse:  grounds.ByFact("known-end"),
 		classes: onlyLiveness, reason: (*Excuser).knownEnd,
-		what: "A node times out after [the cause of a known bug](real-bugs.md#search-past-these-bugs) has ended the test.",
+		what: "A node times out after the cause of a known bug has ended the test.",
 	},
 	{
 		excuse:  grounds.ByGuess("possible-disconnection", "list the line under `known`, or allow it with `--log-ignore`"),
@@ -177,7 +178,7 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("unhealed-fault", "raise `--ready-limit`, or leave out that fault"),
 		classes: onlyLiveness, reason: (*Excuser).unhealedFault,
-		what: "A node times out after a fault that [could not be healed](#a-system-that-does-not-recover), unless only " +
+		what: "A node times out after a fault that could not be healed, unless only " +
 			"a minority still has that fault.",
 	},
 	{
@@ -200,28 +201,28 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("damage", "run the test without that fault"),
 		classes: everyClass, reason: (*Excuser).damage,
-		what: "An earlier fault [breaks an assumption of Raft](#faults-that-explain-a-violation), and its damage can " +
-			"have reached the node. `empty-node` [limits this](lifecycle.md#an-empty-node).",
+		what: "An earlier fault breaks an assumption of Raft, and its damage can " +
+			"have reached the node. The promise `empty-node` limits this.",
 	},
 	doubtRow(doubts.MissingBeginning, everyClass,
 		"check the whole history",
-		"A history file [lacks its beginning](histories.md#a-missing-beginning), and an operation of that part may "+
+		"A history file lacks its beginning, and an operation of that part may "+
 			"explain the violation."),
 	doubtRow(doubts.InitialZero, everyClass,
 		"set `--initial`",
-		"A history file is valid if its registers [begin with 0](histories.md#the-initial-value), and `--initial` is "+
+		"A history file is valid if its registers begin with 0, and `--initial` is "+
 			"not set."),
 	doubtRow(doubts.UnstatedLease, everyClass,
 		"set `--lease`",
-		"Two clients hold a lock in a history file that [mentions a lease](histories.md#locks), and `--lease` is not set."),
+		"Two clients hold a lock in a history file that mentions a lease, and `--lease` is not set."),
 	doubtRow(doubts.UncertainMeaning, everyClass,
 		"state in the history what each result means",
-		"The violation rests on [a part of a result](histories.md#results) whose meaning a history file does not state, "+
+		"The violation rests on a part of a result whose meaning a history file does not state, "+
 			"or on a read that may not be final."),
 	doubtRow(doubts.DisturbedWitness, onlySafety,
 		"settle the exit or the loss of that node first",
 		"A node exited, or lost its host or its data, before its "+
-			"[statuses](checkers.md#statuses) had confirmed a suspicion."),
+			"statuses had confirmed a suspicion."),
 	doubtRow(doubts.UncheckedIndexes, onlySafety,
 		"check `status.last` and `status.commit` with `checker conform`",
 		"Statuses have confirmed a suspicion, but the run could not test "+
@@ -229,34 +230,47 @@ var table = []row{
 	doubtRow(doubts.UnknownVoters, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"add `members.list` to the system file",
 		"The finding depends on who votes, and the "+
-			"system [may have changed its members](administration.md#a-system-that-manages-its-members) by itself."),
+			"system may have changed its members by itself."),
 	doubtRow(doubts.UnknownQuorum, onlyLiveness,
 		"add `members.list` to the system file",
 		"Some nodes do not serve, but they may be no quorum, because the "+
 			"members have changed without a request."),
 	doubtRow(doubts.UnrepeatedChange, onlySafety,
 		"name a field that may change in `local-fields`",
-		"An [answer of an application](application.md#how-the-answers-are-"+
-			"compared) changed in a failover, but not when that was repeated."),
+		"An answer of an application "+
+			"changed in a failover, but not when that was repeated."),
 	doubtRow(doubts.PossibleExpiry, onlySafety,
 		"run the test without the clock fault",
-		"The [value of a change](application.md#lost-changes) that may expire is missing after a clock fault."),
+		"The value of a change that may expire is missing after a clock fault."),
 	doubtRow(doubts.FullApplication, onlyLiveness,
 		"give that answer a rule with `means: refused`",
 		"A quorum has stored no new value, but neither does the healed "+
 			"application, which serves other changes."),
 	doubtRow(doubts.UnprovenObservation, onlySafety,
 		"state `flexible-quorums` or `manages-members`, or run the rule again",
-		"A script saw [what its rule forbids](rules.md#results), but a "+
+		"A script saw what its rule forbids, but a "+
 			"late status, an incomplete cut or another kind of quorum may explain that."),
 	doubtRow(doubts.Mistake, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"correct the line that `mistake` in verdict.json names",
-		"The run has shown [a wrong setup](#a-wrong-setup), "+
+		"The run has shown a wrong setup, "+
 			"and the finding depends on the part that is wrong."),
 	doubtRow(doubts.MistakenStart, onlyCrash,
 		"correct the line that `mistake` in verdict.json names",
 		"A node crashes after it was restarted or its membership was changed, "+
 			"and a wrong setup can have spoilt the commands for that."),
+}
+
+// Description explains a row of the table to users.
+type Description struct {
+	Name string
+	// Meaning says in complete sentences which findings the row covers.
+	Meaning string
+	Ground  grounds.Ground
+}
+
+// Descriptions returns the rows of the table, in the order in which they apply.
+func Descriptions() []Description {
+	return lists.Map(table, func(r row) Description { return Description{r.excuse.Name(), r.what, r.excuse.Ground()} })
 }
 
 // doubtRow returns the row for the doubts of a run that name it.

@@ -2,9 +2,6 @@ package excuses
 
 import (
 	"cmp"
-	"flag"
-	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,34 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
-
-var updateDocs = flag.Bool("update", false, "write the table of excuses to docs/verdicts.md")
-
-func TestTheDocsHaveTheTableOfExcuses(t *testing.T) {
-	const path, begin, end = "../../../docs/verdicts.md", "<!-- begin excuses -->\n", "<!-- end excuses -->"
-	rows := "| excuse | applies if | ground | counts as |\n|---|---|---|---|\n"
-	for _, r := range table {
-		what := r.what
-		if remedy := r.excuse.Remedy(); remedy != "" {
-			what += " To decide it, " + remedy + "."
-		}
-		rows += fmt.Sprintf("| `%s` | %s | %s | `%s` |\n", r.excuse.Name(), what, r.excuse.Ground(), r.verdict())
-	}
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, _, _ := strings.Cut(string(page), begin)
-	_, after, _ := strings.Cut(string(page), end)
-	want := before + begin + rows + end + after
-	if *updateDocs {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if string(page) != want {
-		t.Error("docs/verdicts.md is outdated: go test ./internal/checkers/excuses -run TableOfExcuses -update")
-	}
-}
 
 func TestEveryClassOfFindingAgainstEveryExcuse(t *testing.T) {
 	cases := ExcusingCases()

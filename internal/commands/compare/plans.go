@@ -33,7 +33,7 @@ func (o Options) Plans() ([]harness.Plan, error) {
 	if o.Repeat < 1 || o.Repeat > 100 {
 		return nil, harness.InvalidValue("--repeat", o.Repeat, "1 to 100")
 	}
-	if err := search.CheckRuleNames(o.ruleNames()); err != nil {
+	if _, err := search.SelectRules(o.ruleNames()); err != nil {
 		return nil, err
 	}
 	plans := lists.Map(o.Systems, o.planOf)

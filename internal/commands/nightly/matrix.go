@@ -30,13 +30,20 @@ import (
 
 // Matrix is the configuration of a nightly run, a YAML file: see docs/nightly.md.
 type Matrix struct {
-	Budget     time.Duration `yaml:"budget"` // for all runs; no run starts that could not end within it
-	Repeat     int           `yaml:"repeat"` // how often a failed test is repeated
-	Plan       yaml.Node     `yaml:"plan"`   // for all tests, overrides the defaults of checker run
-	Tests      []entry       `yaml:"tests"`
-	KnownBugs  string        `yaml:"known-bugs"` // a directory with files like those in ci/regress
+	// Budget is the time for all runs. No run starts that could not end within it. The default is 8h.
+	Budget time.Duration `yaml:"budget"`
+	// Repeat is how often a failed test is repeated. The default is 5.
+	Repeat int `yaml:"repeat"`
+	// Plan has flags of `checker run` for all tests.
+	Plan yaml.Node `yaml:"plan"`
+	// Tests lists the combinations to test.
+	Tests []entry `yaml:"tests"`
+	// KnownBugs is a directory with the plans of real bugs, each of which must be found.
+	KnownBugs string `yaml:"known-bugs"`
+	// Quarantine lists tests that run, but do not affect the exit status.
 	Quarantine []quarantined `yaml:"quarantine"`
-	Keep       Keep          `yaml:"keep"`
+	// Keep limits the disk space.
+	Keep Keep `yaml:"keep"`
 	// Shard limits the tests to a part of the matrix.
 	Shard Shard `yaml:"-"`
 	// AllowsUnusedWorkloads is true if the matrix was generated with all workloads, so that nobody has asked for one
@@ -48,27 +55,44 @@ type Matrix struct {
 	searched      *searchedSystem // replaces Tests; nil unless the matrix is from Searches
 }
 
-// Keep limits the disk space of nightly runs.
+// Keep limits the disk space of nightly runs. The cleanup spares the runs that you have started yourself, and those
+// with a file called `keep`.
 type Keep struct {
-	Days   int           `yaml:"days"`   // after which only the reports of a valid run remain
-	Total  harness.Bytes `yaml:"total"`  // size of all runs
-	Nights int           `yaml:"nights"` // number of nightly runs
+	// Days is the age at which a valid run is reduced to its reports. The default is 7.
+	Days int `yaml:"days"`
+	// Total is the size above which runs are reduced or removed, valid and old ones first. The default is 50GiB.
+	Total harness.Bytes `yaml:"total"`
+	// Nights is the number of nights that are kept. The default is 100.
+	Nights int `yaml:"nights"`
 }
 
-// entry is a part of the matrix. Its tests are the product of its lists.
+// entry is a part of the matrix. The tests of an entry are the product of its lists, and a missing list has the default
+// of a run.
 type entry struct {
-	Name        string           `yaml:"name"` // suffix of the tests' names, if others test the same
-	Systems     []yaml.Node      `yaml:"systems"`
-	Versions    []yaml.Node      `yaml:"versions"`
-	Workloads   []yaml.Node      `yaml:"workloads"`
-	Faults      []yaml.Node      `yaml:"faults"` // each a fault group, a fault, or a list: [partition, kill]
-	Clusters    []yaml.Node      `yaml:"clusters"`
-	Repetitions int              `yaml:"repetitions"`
-	Plan        yaml.Node        `yaml:"plan"`
-	Expect      results.Expected `yaml:"expect"`
-	Within      time.Duration    `yaml:"within"`  // limit for detecting an expected violation
-	Explore     time.Duration    `yaml:"explore"` // budget of checker explore, which then replaces the single run
-	Except      []exception      `yaml:"except"`
+	// Name is a suffix for the names of the tests.
+	Name string `yaml:"name"`
+	// Systems lists system files or built-in systems.
+	Systems []yaml.Node `yaml:"systems"`
+	// Versions lists their releases, such as `installed` or `v3.5.21`.
+	Versions []yaml.Node `yaml:"versions"`
+	// Workloads lists workloads.
+	Workloads []yaml.Node `yaml:"workloads"`
+	// Faults has items such as `none`, `partition` or `[kill, clock]`.
+	Faults []yaml.Node `yaml:"faults"`
+	// Clusters lists kinds of cluster.
+	Clusters []yaml.Node `yaml:"clusters"`
+	// Repetitions is how often each test runs, from 1 to 1000.
+	Repetitions int `yaml:"repetitions"`
+	// Plan overrides the plan of the matrix for these tests.
+	Plan yaml.Node `yaml:"plan"`
+	// Expect is `valid` (the default), `invalid` for a bug that must be found, or `either`.
+	Expect results.Expected `yaml:"expect"`
+	// Within is the time in which an expected violation must be found. The default is 5m.
+	Within time.Duration `yaml:"within"`
+	// Explore is the budget of a search that replaces the single run.
+	Explore time.Duration `yaml:"explore"`
+	// Except lists combinations to leave out.
+	Except []exception `yaml:"except"`
 
 	line int
 }
@@ -79,13 +103,18 @@ func (e *entry) UnmarshalYAML(node *yaml.Node) error {
 	return node.Decode((*plain)(e))
 }
 
-// exception excludes the tests that match every list it has.
+// exception excludes some tests. A test is left out if it matches every list of an entry.
 type exception struct {
-	Systems   []string `yaml:"systems"`
-	Versions  []string `yaml:"versions"`
+	// Systems lists the excluded systems.
+	Systems []string `yaml:"systems"`
+	// Versions lists the excluded releases.
+	Versions []string `yaml:"versions"`
+	// Workloads lists the excluded workloads.
 	Workloads []string `yaml:"workloads"`
-	Faults    []string `yaml:"faults"`
-	Clusters  []string `yaml:"clusters"`
+	// Faults lists the excluded faults.
+	Faults []string `yaml:"faults"`
+	// Clusters lists the excluded kinds of cluster.
+	Clusters []string `yaml:"clusters"`
 
 	line int
 }
@@ -102,9 +131,12 @@ func (x *exception) axes() [5][]string {
 
 // quarantined selects tests with a known failure.
 type quarantined struct {
-	Tests string `yaml:"tests"` // a name, or a pattern with * and ?
-	Until string `yaml:"until"` // the last day: 2026-12-31
-	Issue string `yaml:"issue"` // URL
+	// Tests is a name, or a pattern with `*` and `?`.
+	Tests string `yaml:"tests"`
+	// Until is the last day, such as 2026-12-31. It is required.
+	Until string `yaml:"until"`
+	// Issue is the URL of the failure's ticket. It is required.
+	Issue string `yaml:"issue"`
 
 	line int
 	last time.Time

@@ -43,6 +43,9 @@ type Schema struct {
 	Then  *Schema   `json:"then,omitempty"`
 
 	Definitions map[string]*Schema `json:"definitions,omitempty"`
+
+	// declared has the keys of a struct in the order of its fields.
+	declared []string
 }
 
 // Text returns the schema of a string, which is one of the values if there are any.
@@ -94,6 +97,9 @@ type generator struct {
 	sources     map[string]*source      // by import path
 }
 
+// definitionPrefix begins each reference to a definition.
+const definitionPrefix = "#/definitions/"
+
 const durationPattern = `^[-+]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h))+)$`
 
 func (g generator) of(t reflect.Type) *Schema {
@@ -129,7 +135,7 @@ func (g generator) of(t reflect.Type) *Schema {
 	if g.names[t] == "" {
 		g.define(t)
 	}
-	return &Schema{Ref: "#/definitions/" + g.names[t]}
+	return &Schema{Ref: definitionPrefix + g.names[t]}
 }
 
 // define adds the definition of a struct, under a name in the style of a key.
@@ -175,6 +181,7 @@ func (g generator) addFields(s *Schema, t reflect.Type) {
 			}
 			value.Description = declared.describe(t.Name(), field.Name)
 			s.Properties[key] = value
+			s.declared = append(s.declared, key)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (s *source) describe(owner, field string) string {
 		isOrdinary := (before == "" || before == ". " || name == strings.ToUpper(name)) && !innerUpper.MatchString(name)
 		switch {
 		case key != "" && (isSubject || isLink || !isOrdinary):
-			return before + key
+			return before + "`" + key + "`"
 		case isLink:
 			return before + hyphenate(name)
 		}

@@ -205,7 +205,7 @@ func (FailPower) About() About {
 	lose := func(mode string) map[string]string { return map[string]string{LostWrites: mode} }
 	return About{
 		Name: "power-failure", Group: disks, Effect: staysDown, Crashes: true,
-		Meaning: "a power failure: kills the process, undoes what it had not synced, and restarts it at the end",
+		Meaning: "cuts the power: it kills the process, undoes what it had not synced, and restarts it at the end",
 		Params: []schedule.Param{
 			{
 				Name: LostWrites, Default: faultspec.PowerAll,

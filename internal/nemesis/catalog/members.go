@@ -245,7 +245,7 @@ func (Upgrade) About() About {
 	return About{
 		Name: "upgrade", Group: "upgrade",
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
-		Meaning: "a rolling upgrade: ends one target after the other (SIGTERM), starts it in another release with the same " +
+		Meaning: "ends one target after the other (SIGTERM), starts it in another release with the same " +
 			"data, and waits until it serves. The step lasts until all targets were upgraded, or longer. At its end they " +
 			"return to the first release in the same way",
 		Params: []schedule.Param{

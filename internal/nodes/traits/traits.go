@@ -11,24 +11,25 @@ import (
 
 // Declared holds the traits that a system file declares. The zero value describes an ordinary Raft.
 type Declared struct {
-	// NeverLead names the nodes that vote but never campaign, such as witnesses: n3, or n4 and n5. A quorum that needs
-	// one of them does not have to serve, because only that node may have the newest log.
+	// NeverLead lists the nodes that vote but never campaign, such as the witness `[n3]`. A quorum that needs one of them
+	// does not have to serve.
 	NeverLead []string `yaml:"never-lead,omitempty"`
 	// ManagesMembers is true if the system promotes, demotes or removes nodes by itself, and false if its members change
 	// only on request. Without the key, a finding that such a change may explain is unknown.
 	ManagesMembers *bool `yaml:"manages-members,omitempty"`
-	// FlexibleQuorums is true if a commit or an election needs another quorum than a majority of the voters. Nothing that
-	// counts majorities is checked then.
+	// FlexibleQuorums is true if commits or elections need other quorums than majorities. Nothing that counts majorities
+	// is checked then.
 	FlexibleQuorums bool `yaml:"flexible-quorums,omitempty"`
-	// Survives lists what the system promises to survive although Raft does not demand it: late-node, early-partition and
-	// early-crash during its first start, unresolved-names, empty-node, stalled-disk, and interrupted-change. Capsize
-	// tests only those that are listed.
+	// Survives lists what the system promises to survive although Raft does not demand it, and searches test only that.
+	// `late-node`, `early-partition` and `early-crash` disturb the first start. `unresolved-names` hides the peers'
+	// names, `empty-node` deletes one node's data, and `stalled-disk` blocks the leader's disk. `interrupted-change`
+	// promises that a joint configuration ends by itself.
 	Survives []string `yaml:"survives,omitempty"`
-	// RemovesDuplicates is true if the server applies each request ID once, and answers a duplicate with the first result.
-	// Clients then repeat an indeterminate change whose request has that ID, which templates get as .Request.
+	// RemovesDuplicates is true if the server applies each request ID once, and answers a duplicate with the first
+	// result. Clients then repeat an indeterminate change that sends `.Request`.
 	RemovesDuplicates bool `yaml:"removes-duplicates,omitempty"`
-	// LocalFields names the fields of a state machine's results and snapshots that may differ between the nodes, such as
-	// "time" or "stats.*.hits". The comparison of state machines in virtual time ignores them.
+	// LocalFields lists the fields of a state machine's results and snapshots that may differ between the nodes, such as
+	// `stats.*.hits`.
 	LocalFields []string `yaml:"local-fields,omitempty"`
 }
 

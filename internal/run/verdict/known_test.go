@@ -248,7 +248,7 @@ func TestEveryKindThatACheckerNamesCanBeKnown(t *testing.T) {
 			source, err := os.ReadFile(path)
 			for _, match := range named.FindAllSubmatch(source, -1) {
 				if kind := known.KindOf(words.Slug(string(match[1]))); !slices.Contains(kinds, kind) {
-					t.Errorf("%s: add %s to anomalyKinds", path, kind)
+					t.Errorf("%s: describe %s in KindTopics", path, kind)
 				}
 			}
 			return err

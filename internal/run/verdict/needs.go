@@ -20,7 +20,7 @@ import (
 // need is evidence without which a run is not valid, although no checker has found a violation.
 type need struct {
 	name   string
-	demand string // for the table in docs/verdicts.md
+	demand string // It describes the need in docs/checkers.md.
 	// checker is the name of the checker that is unknown without the evidence, if there is one.
 	checker string
 	// lack says what a run lacks; "" if nothing. It may be nil if the checker decides alone.
@@ -43,8 +43,7 @@ var needs = []need{
 	},
 	{
 		name: rundir.NeedFaults, checker: new(coverage.Faults).Name(),
-		demand: "Every planned fault [took effect and was healed](faults.md#verification-and-healing), and no node " +
-			"answered while it was supposed to be down.",
+		demand: "Every planned fault took effect and was healed, and no node answered while it was supposed to be down.",
 	},
 	{
 		name: rundir.NeedAfterFault,
@@ -55,7 +54,7 @@ var needs = []need{
 	},
 	{
 		name: rundir.NeedRecovery, checker: new(service.Liveness).Name(),
-		demand: "After healing, each node answered as well as [a healthy node in its role](#followers) does.",
+		demand: "After healing, each node answered as well as a healthy node in its role does.",
 		lack:   (*trial).unrecovered, title: "A node answers worse than the others after healing",
 	},
 	{
@@ -77,6 +76,11 @@ var needs = []need{
 		lack:  func(t *trial) string { return doubtIn(t.declared) },
 		title: "The system file tests less than it says",
 	},
+}
+
+// Needs describes what a valid run needs.
+func Needs() []Description {
+	return lists.Map(needs, func(n need) Description { return Description{n.name, n.demand} })
 }
 
 // trial is a run as the needs read it.

@@ -1,9 +1,6 @@
 package verdict
 
 import (
-	"flag"
-	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -13,29 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
-
-var updateNeeds = flag.Bool("update-needs", false, "write the table of needs in docs/verdicts.md anew")
-
-func TestTheDocsHaveTheTableOfNeeds(t *testing.T) {
-	const path, begin, end = "../../../docs/verdicts.md", "<!-- begin needs -->\n", "<!-- end needs -->"
-	table := "| name | what a valid run needs |\n|---|---|\n"
-	for _, n := range needs {
-		table += fmt.Sprintf("| `%s` | %s |\n", n.name, n.demand)
-	}
-	page, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, _ := strings.Cut(string(page), begin)
-	old, after, found := strings.Cut(rest, end)
-	if found && *updateNeeds {
-		if err := os.WriteFile(path, []byte(before+begin+table+end+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	} else if old != table {
-		t.Error("the table is out of date: run go test ./internal/run/verdict -run TableOfNeeds -update-needs")
-	}
-}
 
 // spelled returns a history with 100 ms between its events. Each letter stands for an operation on n1, or a phase:
 //

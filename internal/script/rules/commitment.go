@@ -13,6 +13,7 @@ var commitment = []Rule{
 		Early:     true,
 		Statement: "A leader commits nothing alone",
 		Situation: "A has a tail that B and C lack",
+		Outline:   "Write at the isolated A, and read at its successor.",
 	},
 	{
 		Name:      "half-commits-nothing",
@@ -22,6 +23,7 @@ var commitment = []Rule{
 		sizes:     []int{4, 6},
 		Statement: "Half of an even cluster commits nothing",
 		Situation: "Two of four nodes have a tail that the others lack",
+		Outline:   "Split four nodes into pairs, and write to both.",
 	},
 	{
 		Name:      "replaced-write-not-denied",
@@ -31,6 +33,7 @@ var commitment = []Rule{
 		Timed:     true,
 		Statement: "A write is not denied because one copy is lost",
 		Situation: "Another leader replaces A's tail, which B still has and then commits",
+		Outline:   "Of five nodes, only A and B have a tail. Let C replace it on A alone, and then elect B.",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
@@ -40,6 +43,7 @@ var commitment = []Rule{
 		Rounds:    2,
 		Statement: "A follower commits only what matches the leader",
 		Situation: "A has a tail that B and C lack, and these have committed as many later writes",
+		Outline:   "Let A hear of a commit index that covers its tail, and make it the leader.",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
@@ -51,6 +55,7 @@ var commitment = []Rule{
 		Rounds:    len(replicationTimes),
 		Statement: "Old entries are not committed by counting",
 		Situation: "A's tail reaches C in a later term, and B has an entry that C lacks",
+		Outline:   "As in figure 8 of the paper, cut B off as it wins, let A replicate its old tail, and return to B.",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
@@ -61,7 +66,9 @@ var commitment = []Rule{
 		Urgent:    true,
 		Statement: "A write that may still commit is not denied",
 		Situation: "A stops without having acknowledged a write that its successor has",
-		faults:    []moves.Kind{moves.Delay, moves.Stop},
+		Outline: "Ask A to stop while its last entries are on their way. The rule is unconfirmed if A finishes these " +
+			"writes first.",
+		faults: []moves.Kind{moves.Delay, moves.Stop},
 	},
 	{
 		Name:      "progress-is-reset",
@@ -71,7 +78,9 @@ var commitment = []Rule{
 		Early:     true,
 		Statement: "A new term counts no earlier acknowledgement",
 		Situation: "A leads again, and has or gets acknowledgements of its overwritten tail from B",
-		faults:    []moves.Kind{moves.Pause},
+		Outline: "Overwrite a tail that B has acknowledged, elect A again, and leave it two of five nodes and B's " +
+			"late answers. A correct node keeps no trace of a late message, so the rule is at best unconfirmed.",
+		faults: []moves.Kind{moves.Pause},
 	},
 }
 

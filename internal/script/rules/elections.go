@@ -11,6 +11,7 @@ var elections = []Rule{
 		Early:     true,
 		Statement: "A majority replaces a leader that it has lost",
 		Situation: "A is cut off from a majority that it has led",
+		Outline:   "Isolate A, and then its successor, so that A must vote.",
 	},
 	{
 		Name:      "minority-elects-nobody",
@@ -19,6 +20,7 @@ var elections = []Rule{
 		Nodes:     5,
 		Statement: "A candidate needs the votes of a majority",
 		Situation: "Nodes campaign in both of two pairs, which have no link to the others",
+		Outline:   "Split four followers of five nodes into pairs, and write to them.",
 	},
 	{
 		Name:      "one-vote-per-term",
@@ -27,6 +29,7 @@ var elections = []Rule{
 		Repeats:   2,
 		Statement: "A node votes for one candidate in a term",
 		Situation: "B and C are candidates of one term, and A is the only voter of both",
+		Outline:   "Let two candidates of one term reach the same voter.",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
@@ -36,7 +39,9 @@ var elections = []Rule{
 		Timed:     true,
 		Statement: "A node keeps its vote when it asks for pre-votes",
 		Situation: "B votes for A and then times out in that term, while C is in the term before",
-		faults:    []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
+		Outline: "Let B vote for A and time out, and then let C campaign in the same term. The rule applies only to " +
+			"a system with PreVote.",
+		faults: []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
 	},
 	{
 		Name:      "late-vote",
@@ -46,7 +51,9 @@ var elections = []Rule{
 		Timed:     true,
 		Statement: "A vote of an old term does not count",
 		Situation: "A vote arrives when its candidate lacks a committed write, and is in a later term than its voter",
-		faults:    []moves.Kind{moves.Delay},
+		Outline: "Hold a vote on its way until a later term has committed a write. A correct node keeps no trace of " +
+			"a late message, so the rule is at best unconfirmed.",
+		faults: []moves.Kind{moves.Delay},
 	},
 	{
 		Name:      "candidate-learns-term",
@@ -55,6 +62,7 @@ var elections = []Rule{
 		Timed:     true,
 		Statement: "A candidate of an old term learns the current one",
 		Situation: "A has writes that C lacks, and C has the later term",
+		Outline:   "Let C, which lags, vote in two terms without A. Connect only A and C.",
 		faults:    []moves.Kind{moves.Delay, moves.Reset, moves.Kill},
 	},
 	{
@@ -64,6 +72,7 @@ var elections = []Rule{
 		Repeats:   3,
 		Statement: "A node that lacks a committed entry gets no vote",
 		Situation: "C lacks a committed write, and campaigns when it is connected to B",
+		Outline:   "Let C miss a write, and isolate A.",
 	},
 	{
 		Name:      "vote-for-newer-log",
@@ -72,6 +81,7 @@ var elections = []Rule{
 		Early:     true,
 		Statement: "Votes go to the newer log, not the longer one",
 		Situation: "A has a long tail that B and C lack, and these have committed a later write",
+		Outline:   "Leave a long tail at A, commit at B, and connect only A and C.",
 	},
 	{
 		Name:      "votes-do-not-add-up",
@@ -81,6 +91,8 @@ var elections = []Rule{
 		Repeats:   2,
 		Statement: "Votes of different terms make no majority",
 		Situation: "B campaigns, and reaches C in one term and E in a later one",
+		Outline: "Of five nodes, let B get one vote and, in a later term, another. The others commit a write in " +
+			"between.",
 	},
 	{
 		Name:      "old-leader-is-rejected",
@@ -89,6 +101,7 @@ var elections = []Rule{
 		Rounds:    2,
 		Statement: "A follower rejects the leader of an old term",
 		Situation: "A has a tail that B and C lack, and these have committed a later write",
+		Outline:   "Pause A during an election, and connect it only to C.",
 		faults:    []moves.Kind{moves.Pause},
 	},
 }

@@ -17,6 +17,7 @@ var leases = []Rule{
 		Early:     true,
 		Statement: "A read lease does not depend on the wall clock",
 		Situation: "A's clock is set back just after it is cut off, and its successor commits a write",
+		Outline:   "Isolate A, set its clock back, and read there after the election.",
 		faults:    []moves.Kind{moves.ClockBack},
 	},
 	{
@@ -29,7 +30,10 @@ var leases = []Rule{
 		Timed:     true,
 		Statement: "A voter that restarts does not vote within a lease that it has granted",
 		Situation: "B restarts just after it has answered A, and C is waiting for its vote",
-		faults:    []moves.Kind{moves.Kill, moves.Pause},
+		Outline: "Let C campaign alone. Restart B, connect it only to C, and read at A after their first write. If a " +
+			"start takes more than 0.6 election times, the rule is unconfirmed, and a longer election timeout " +
+			"helps.",
+		faults: []moves.Kind{moves.Kill, moves.Pause},
 	},
 	{
 		Name:      "lease-counts-from-request",
@@ -40,6 +44,7 @@ var leases = []Rule{
 		Timed:     true,
 		Statement: "A late answer does not prolong a read lease",
 		Situation: "A is cut off but still leads when old answers reach it, and its successor commits a write",
+		Outline:   "Isolate A, deliver old answers to it just before or after the election, and read there.",
 	},
 	{
 		Name:      "transfer-ends-lease",
@@ -50,10 +55,18 @@ var leases = []Rule{
 		Timed:     true,
 		Statement: "A transfer of the leadership ends a read lease",
 		Situation: "A asks B to campaign, and does not hear that B has won and committed a write",
-		faults:    []moves.Kind{moves.Delay, moves.Transfer},
+		Outline: "Transfer to B while A hears nothing, also after A has given up, and read at A after B's first " +
+			"write.",
+		faults: []moves.Kind{moves.Delay, moves.Transfer},
 		Sequels: []Sequel{
-			{Name: "muted-successor", Fault: moves.Partition, script: transferToMutedNode},
-			{Name: "paused-successor", Fault: moves.Pause, script: transferToPausedNode},
+			{
+				Name: "muted-successor", Fault: moves.Partition, script: transferToMutedNode,
+				Outline: "B's messages are held, so it wins only after A has given up the transfer and renewed its lease.",
+			},
+			{
+				Name: "paused-successor", Fault: moves.Pause, script: transferToPausedNode,
+				Outline: "B is paused, so it wins only after A has given up the transfer and renewed its lease.",
+			},
 		},
 	},
 }

@@ -11,6 +11,7 @@ var membership = []Rule{
 		Early:     true,
 		Statement: "A new member gets the whole state",
 		Situation: "C is removed, and a write is committed without it",
+		Outline:   "Remove C, write, let it join without data, and make it the leader.",
 		faults:    []moves.Kind{moves.Remove},
 	},
 	{
@@ -20,6 +21,7 @@ var membership = []Rule{
 		Nodes:     4,
 		Statement: "A removal survives a restart",
 		Situation: "A node is removed, and the other three crash after a later write",
+		Outline:   "Remove one of four nodes, restart the others, and connect only two.",
 		faults:    []moves.Kind{moves.Remove, moves.Kill},
 	},
 	{
@@ -29,6 +31,7 @@ var membership = []Rule{
 		Nodes:     4,
 		Statement: "A removed leader counts for nothing",
 		Situation: "A is removed and keeps running",
+		Outline:   "Remove A, leave it running, and connect it only to B.",
 		faults:    []moves.Kind{moves.RemoveRunning},
 	},
 	{
@@ -38,6 +41,7 @@ var membership = []Rule{
 		Nodes:     5,
 		Statement: "A learner counts for no majority",
 		Situation: "A and a learner have a tail that the other voters lack",
+		Outline:   "Make learners of two of five nodes, or remove one, and connect A only to them.",
 		faults:    []moves.Kind{moves.Promote},
 	},
 	{
@@ -47,7 +51,9 @@ var membership = []Rule{
 		Nodes:     5,
 		Statement: "A change waits until the one before is committed",
 		Situation: "A has an uncommitted removal, and is asked for a second one",
-		faults:    []moves.Kind{moves.RemoveRunning},
+		Outline: "Of five nodes, connect A only to B, and ask A to remove two others. The next leader must not list " +
+			"a node whose removal A has acknowledged.",
+		faults: []moves.Kind{moves.RemoveRunning},
 	},
 	{
 		Name:      "new-leader-commits-first",
@@ -57,7 +63,9 @@ var membership = []Rule{
 		Timed:     true,
 		Statement: "A new leader commits an entry before a change",
 		Situation: "A has an uncommitted removal, and its successor is asked for another one before it has a commit",
-		faults:    []moves.Kind{moves.RemoveRunning, moves.Delay},
+		Outline: "Isolate A, and ask it to remove one of four nodes. As soon as its successor wins, ask that to " +
+			"remove another.",
+		faults: []moves.Kind{moves.RemoveRunning, moves.Delay},
 	},
 }
 

@@ -12,6 +12,8 @@ import (
 // sequel need faults that the rule itself does not, and leaves the moves of tests that were saved without it unchanged.
 type Sequel struct {
 	stages.Option
+	// Outline tells a user in complete sentences what happens in the round.
+	Outline string
 	// Promise is what a system file must list under the key "survives" for this round to be played, or "".
 	Promise string
 	// script plays one attempt of the round.

@@ -13,6 +13,7 @@ var persistence = []Rule{
 		Early:     true,
 		Statement: "The log survives a restart of all nodes",
 		Situation: "All nodes crash after an acknowledgement",
+		Outline:   "Kill all nodes at an acknowledgement.",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
@@ -22,6 +23,7 @@ var persistence = []Rule{
 		Early:     true,
 		Statement: "The log survives a power failure of all nodes",
 		Situation: "The power of all nodes fails after an acknowledgement",
+		Outline:   "Cut the power of all nodes at an acknowledgement.",
 		faults:    []moves.Kind{moves.PowerLoss},
 	},
 	{
@@ -32,9 +34,14 @@ var persistence = []Rule{
 		Urgent:    true,
 		Statement: "A follower syncs before it acknowledges",
 		Situation: "C lacks a write, and B's power fails sooner after the acknowledgement than an fsync takes",
+		Outline:   "Slow down B's fsyncs, commit on A and B, cut B's power, and isolate A.",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 		Sequels: []Sequel{
-			{Name: "stalled-sync", Fault: moves.StalledSync, script: stallPastRetry},
+			{
+				Name: "stalled-sync", Fault: moves.StalledSync, script: stallPastRetry,
+				Outline: "B's fsync of a single write stalls for up to three election times, so that A repeats its append. " +
+					"B's power then fails.",
+			},
 		},
 	},
 	{
@@ -44,6 +51,7 @@ var persistence = []Rule{
 		Repeats:   2,
 		Statement: "A leader counts itself only after its sync",
 		Situation: "C lacks a write, and A's power fails sooner after the acknowledgement than an fsync takes",
+		Outline:   "Slow down A's fsyncs, commit on A and B, cut A's power, and isolate B.",
 		faults:    []moves.Kind{moves.SlowSync, moves.PowerLoss},
 	},
 	{
@@ -54,6 +62,7 @@ var persistence = []Rule{
 		Early:     true,
 		Statement: "A failed fsync neither counts nor denies a write",
 		Situation: "An fsync of A fails while it gets writes",
+		Outline:   "Fail A's fsyncs during writes, cut its power, and continue without B or without A.",
 		faults:    []moves.Kind{moves.FailedSync, moves.PowerLoss},
 	},
 	{
@@ -64,6 +73,7 @@ var persistence = []Rule{
 		Timed:     true,
 		Statement: "A vote survives a restart",
 		Situation: "A voter restarts, and another candidate is in the term of its vote",
+		Outline:   "Restart a voter, and let the third node campaign in the same term.",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
@@ -74,6 +84,7 @@ var persistence = []Rule{
 		Timed:     true,
 		Statement: "A vote survives a power failure",
 		Situation: "The power of a voter fails, and another candidate is in the term of its vote",
+		Outline:   "Cut the power of a voter, and let the third node campaign in the same term.",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill, moves.PowerLoss},
 	},
 	{
@@ -84,6 +95,7 @@ var persistence = []Rule{
 		Rounds:    2,
 		Statement: "A term survives a restart",
 		Situation: "A node reports its term before a crash, and again before it hears from another node",
+		Outline:   "Restart a voter before the winner's first entry, and a node that missed the vote.",
 		faults:    []moves.Kind{moves.Delay, moves.Pause, moves.Kill},
 	},
 	{
@@ -93,7 +105,9 @@ var persistence = []Rule{
 		Rounds:    crashRounds,
 		Statement: "A crash while a candidate stores its term keeps the old one",
 		Situation: "A follower loses its leader, and crashes at one of its next writes or fsyncs",
-		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
+		Outline: "Kill the leader, and crash a follower at one of its next writes or fsyncs. Each round takes " +
+			"another one.",
+		faults: []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
 	},
 	{
 		Name:      "crash-in-vote-write",
@@ -102,7 +116,9 @@ var persistence = []Rule{
 		Rounds:    crashRounds,
 		Statement: "A crash while a node stores its vote keeps its term",
 		Situation: "A leader restarts, and crashes at one of its next writes or fsyncs",
-		faults:    []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
+		Outline: "Crash a node that has just restarted, and is asked for its vote, at one of its next writes or " +
+			"fsyncs.",
+		faults: []moves.Kind{moves.Pause, moves.Kill, moves.CrashAtWrite, moves.PowerLossAtSync},
 	},
 	{
 		Name:      "repair-survives-restart",
@@ -111,6 +127,7 @@ var persistence = []Rule{
 		Early:     true,
 		Statement: "Replaced entries do not return at a restart",
 		Situation: "A crashes after its long tail has been replaced",
+		Outline:   "Replace A's tail, restart A, and make it the leader.",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
@@ -121,6 +138,7 @@ var persistence = []Rule{
 		Early:     true,
 		Statement: "A node recovers from an incomplete write",
 		Situation: "B writes nothing after a torn write, and later loses its power at an fsync",
+		Outline:   "Crash B at a torn write, and at an fsync. Write, restart B again, and make it the leader.",
 		faults:    []moves.Kind{moves.TornWrite, moves.PowerLossAtSync, moves.Kill},
 	},
 }

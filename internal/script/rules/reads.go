@@ -13,6 +13,7 @@ var reads = []Rule{
 		Early:     true,
 		Statement: "A deposed leader serves no read",
 		Situation: "A takes itself for the leader, and gets a read after its successor has committed a write",
+		Outline:   "Read at the isolated A just after its successor's first write.",
 	},
 	{
 		Name:      "paused-leader-read",
@@ -21,6 +22,7 @@ var reads = []Rule{
 		Reads:     true,
 		Statement: "Late heartbeats confirm no read after a pause",
 		Situation: "A was paused as the leader, gets a read after its successor has committed, and then hears from C",
+		Outline:   "Resume A with a read, and with answers from before its pause.",
 		faults:    []moves.Kind{moves.Pause},
 	},
 	{
@@ -32,6 +34,7 @@ var reads = []Rule{
 		Repeats:   2,
 		Statement: "A new leader reads only after its first commit",
 		Situation: "B has a write that C lacks, and is cut off from A before it hears of the commit",
+		Outline:   "Isolate A as it acknowledges a write, and keep reading at the others.",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
@@ -41,6 +44,7 @@ var reads = []Rule{
 		Reads:     true,
 		Statement: "A follower that lags serves no old value",
 		Situation: "C lacks a committed write, and gets reads of it",
+		Outline:   "Read at followers that lack a write, or the news of its commit.",
 		faults:    []moves.Kind{moves.Delay},
 	},
 	{
@@ -51,6 +55,7 @@ var reads = []Rule{
 		Reads:     true,
 		Statement: "A node reads only after it has replayed its log",
 		Situation: "All nodes have crashed after a write, and get reads from their restart on",
+		Outline:   "Restart all nodes, and keep reading.",
 		faults:    []moves.Kind{moves.Delay, moves.Kill},
 	},
 }

@@ -14,11 +14,22 @@ var replication = []Rule{
 		Urgent:    true,
 		Statement: "A follower gets every entry that it has missed",
 		Situation: "C lacks many committed writes",
+		Outline:   "Let C miss 160 writes and an election, and make it the leader.",
 		// The wipe comes last, because lost data can excuse a later violation.
 		Sequels: []Sequel{
-			{Name: "rejoin", Fault: moves.Partition, script: rejoinAfterCampaign},
-			{Name: "idle-restart", Fault: moves.Kill, script: restartWhileIdle},
-			{Name: "idle-wipe", Fault: moves.Wipe, script: wipeWhileIdle, Promise: traits.EmptyNode},
+			{
+				Name: "rejoin", Fault: moves.Partition, script: rejoinAfterCampaign,
+				Outline: "C is isolated until it has campaigned, and must then rejoin without another fault.",
+			},
+			{
+				Name: "idle-restart", Fault: moves.Kill, script: restartWhileIdle,
+				Outline: "C misses a few writes, and restarts after the last one. Only state or status.commit can show that " +
+					"it catches up.",
+			},
+			{
+				Name: "idle-wipe", Fault: moves.Wipe, script: wipeWhileIdle, Promise: traits.EmptyNode,
+				Outline: "C restarts without its data while nobody writes.",
+			},
 		},
 	},
 	{
@@ -28,6 +39,7 @@ var replication = []Rule{
 		Early:     true,
 		Statement: "A follower's conflicting entries are replaced",
 		Situation: "A has a tail that B and C lack, and these have committed a later write",
+		Outline:   "Leave a tail at A, commit in later terms, and make A the leader.",
 	},
 	{
 		Name:      "overwritten-request",
@@ -35,6 +47,7 @@ var replication = []Rule{
 		Script:    overwrittenRequest,
 		Statement: "An overwritten request is not acknowledged",
 		Situation: "A has a tail that B and C lack, and its clients have not given up when it is replaced",
+		Outline:   "Replace A's tail while its clients still wait.",
 	},
 	{
 		Name:      "late-append",
@@ -43,6 +56,8 @@ var replication = []Rule{
 		Early:     true,
 		Statement: "A late append changes nothing",
 		Situation: "An append of A's first term reaches C when that has newer entries",
+		Outline: "Deliver appends of A's first term when it campaigns again. A correct node keeps no trace of a late " +
+			"message, so the rule is at best unconfirmed.",
 	},
 	{
 		Name:      "overtaken-append",
@@ -51,7 +66,9 @@ var replication = []Rule{
 		Rounds:    2,
 		Statement: "An append that was overtaken removes nothing",
 		Situation: "An append reaches C after one that has more entries",
-		faults:    []moves.Kind{moves.LosePackets, moves.Delay, moves.Pause},
+		Outline: "Lose and delay packets while only A and C commit, pause A, and make C the leader. A correct node " +
+			"keeps no trace of a late message, so the rule is at best unconfirmed.",
+		faults: []moves.Kind{moves.LosePackets, moves.Delay, moves.Pause},
 	},
 	{
 		Name:      "lost-append",
@@ -60,6 +77,7 @@ var replication = []Rule{
 		Early:     true,
 		Statement: "An append that is lost is sent again",
 		Situation: "C lacks committed writes, and the connection that carried them is lost",
+		Outline:   "Lose the appends to C with their connection, and connect only A and C.",
 		faults:    []moves.Kind{moves.Reset},
 	},
 }

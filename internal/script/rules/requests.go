@@ -15,11 +15,26 @@ var requests = []Rule{
 		Rounds:    answerIsLate + len(answerDelays),
 		Statement: "A request takes effect once",
 		Situation: "An update has taken effect, but the node that got it from its client does not learn that",
-		faults:    []moves.Kind{moves.Delay},
+		Outline: "Depose A while it waits for acknowledgements. Then write at C, and lose A's answers to C: with " +
+			"their connection, with A, or for a while. If followers forward writes to the client port, that " +
+			"port needs peer: true. The script misses a node that waits more than three election times and more " +
+			"than 5.5 s before it forwards a write again.",
+		faults: []moves.Kind{moves.Delay},
 		Sequels: []Sequel{
-			{Name: "lost-leadership", Fault: moves.Delay, script: forwardToDeposedLeader, rounds: 4},
-			{Name: "slow-commit", Fault: moves.Delay, script: commitSlowly},
-			{Name: "slow-swaps", Fault: moves.Delay, script: commitSwapsSlowly},
+			{
+				Name: "lost-leadership", Fault: moves.Delay, script: forwardToDeposedLeader, rounds: 4,
+				Outline: "A tells C that it has lost the leadership, after its successor has committed the writes that C had " +
+					"forwarded.",
+			},
+			{
+				Name: "slow-commit", Fault: moves.Delay, script: commitSlowly,
+				Outline: "The acknowledgements to A are delayed by up to 1.8 election times.",
+			},
+			{
+				Name: "slow-swaps", Fault: moves.Delay, script: commitSwapsSlowly,
+				Outline: "While the acknowledgements to A are delayed, a compare-and-swap is refused that would succeed if A " +
+					"appended it again.",
+			},
 		},
 	},
 	{
@@ -30,7 +45,9 @@ var requests = []Rule{
 		RepeatsUpdates: true,
 		Statement:      "A new leader recognizes a repeated request",
 		Situation:      "A has appended an update, whose client gets no answer and sends it again",
-		faults:         []moves.Kind{moves.Delay},
+		Outline: "Repeat a request that A has committed, that is still uncommitted at A or at its successor, or that " +
+			"A has lost.",
+		faults: []moves.Kind{moves.Delay},
 	},
 	{
 		Name:           "repeat-after-restart",
@@ -39,6 +56,7 @@ var requests = []Rule{
 		RepeatsUpdates: true,
 		Statement:      "A repeated request is recognized after a restart",
 		Situation:      "An update has taken effect, and its client sends it again after a restart of all nodes",
+		Outline:        "Restart all nodes between a request and its repetition.",
 		faults:         []moves.Kind{moves.Kill},
 	},
 	{
@@ -49,7 +67,9 @@ var requests = []Rule{
 		Snapshots:      true,
 		Statement:      "A snapshot has the IDs of the applied requests",
 		Situation:      "C gets an update only in a snapshot, and leads when its client sends it again",
-		faults:         []moves.Kind{moves.Kill},
+		Outline: "Let C get a request only in a snapshot, and repeat it when C leads. Repeat another one after a " +
+			"restart of all nodes.",
+		faults: []moves.Kind{moves.Kill},
 	},
 }
 

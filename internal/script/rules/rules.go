@@ -45,6 +45,8 @@ type Rule struct {
 	// Situation describes the state into which the script leads the cluster, also as a sentence without its full stop.
 	// The script observes that state with [moves.Player.Confirm].
 	Situation string
+	// Outline tells a user in complete sentences what the script does. Only the rules of [All] have one.
+	Outline string
 	// Script plays one attempt of one round.
 	Script func(*moves.Player)
 	// Rounds counts the situations, one for each [moves.Player].Round. The default is one.

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -192,19 +191,6 @@ func TestEveryRuleHasAMutant(t *testing.T) {
 	for _, r := range All {
 		if !slices.Contains(withMutant, r.Name) {
 			t.Errorf("rule-mutants.yaml has no bug that %s finds, want at least one", r.Name)
-		}
-	}
-}
-
-func TestTheManualHasEveryRule(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/rules.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range All {
-		row := fmt.Sprintf("| `%s` | %s | %s |", r.Name, r.Statement, r.Section)
-		if got := strings.Count(string(page), row); got != 1 {
-			t.Errorf("docs/rules.md has the row %q %d times, want once", row, got)
 		}
 	}
 }

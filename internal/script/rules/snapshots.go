@@ -14,6 +14,7 @@ var snapshots = []Rule{
 		Early:     true,
 		Statement: "A snapshot brings a follower up to date",
 		Situation: "C misses many writes, and catches up by a snapshot",
+		Outline:   "Keep C down for 160 writes, and make it the leader.",
 		faults:    []moves.Kind{moves.Kill},
 	},
 	{
@@ -25,9 +26,14 @@ var snapshots = []Rule{
 		Early:     true,
 		Statement: "A snapshot replaces a conflicting log",
 		Situation: "A has a long tail that B and C lack, and catches up by a snapshot",
-		faults:    []moves.Kind{moves.Kill},
+		Outline: "Leave a tail at A, keep A down for 160 writes, restart it after its snapshot, and make it the " +
+			"leader.",
+		faults: []moves.Kind{moves.Kill},
 		Sequels: []Sequel{
-			{Name: "still-running", Fault: moves.Reset, script: replaceLogOfRunningNode},
+			{
+				Name: "still-running", Fault: moves.Reset, script: replaceLogOfRunningNode,
+				Outline: "A is only cut off, so the clients of its tail still wait when it installs the snapshot.",
+			},
 		},
 	},
 	{
@@ -38,6 +44,7 @@ var snapshots = []Rule{
 		Snapshots: true,
 		Statement: "A snapshot arrives although connections break",
 		Situation: "The transfer of a snapshot to C is broken, and C later catches up by one",
+		Outline:   "Break most connections to C while it needs a snapshot, and then connect only A and C.",
 		faults:    []moves.Kind{moves.Kill, moves.BreakConnections},
 	},
 	{
@@ -48,7 +55,9 @@ var snapshots = []Rule{
 		Snapshots: true,
 		Statement: "A node catches up while the leader takes newer snapshots",
 		Situation: "C misses many writes, and asks for a snapshot while A replaces it",
-		faults:    []moves.Kind{moves.Kill, moves.BreakConnections, moves.SlowSync},
+		Outline: "Break most connections to C while it needs a snapshot. Meanwhile slow down A's fsyncs, write at A, " +
+			"and read at C.",
+		faults: []moves.Kind{moves.Kill, moves.BreakConnections, moves.SlowSync},
 	},
 	{
 		Name:      "snapshot-is-durable",
@@ -58,6 +67,7 @@ var snapshots = []Rule{
 		Early:     true,
 		Statement: "A snapshot survives a power failure",
 		Situation: "C catches up by a snapshot, and the power of all nodes fails",
+		Outline:   "Cut the power of all nodes after C has got a snapshot.",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLoss},
 	},
 	{
@@ -67,6 +77,7 @@ var snapshots = []Rule{
 		Snapshots: true,
 		Statement: "A node recovers from a crash during a snapshot",
 		Situation: "C's power fails at an fsync after the transfer of a snapshot has begun",
+		Outline:   "Cut C's power at its first, second and third fsync while it gets a snapshot.",
 		faults:    []moves.Kind{moves.Kill, moves.PowerLossAtSync},
 	},
 	{
@@ -77,11 +88,21 @@ var snapshots = []Rule{
 		Nodes:     5,
 		Statement: "A snapshot brings the current members",
 		Situation: "C misses two new voters, and catches up by a snapshot",
+		Outline:   "Gain two voters while C is down for 160 writes, and connect C only to B.",
 		faults:    []moves.Kind{moves.Kill, moves.Promote},
 		Sequels: []Sequel{
-			{Name: "new-learner", Fault: moves.AddLearner, script: sendSnapshotToNewLearner},
-			{Name: "returning-learner", Fault: moves.Promote, script: sendSnapshotToReturningLearner},
-			{Name: "missed-demotion", Fault: moves.Demote, script: sendDemotionInSnapshot},
+			{
+				Name: "new-learner", Fault: moves.AddLearner, script: sendSnapshotToNewLearner,
+				Outline: "A learner that has joined without data must catch up by a snapshot before its promotion.",
+			},
+			{
+				Name: "returning-learner", Fault: moves.Promote, script: sendSnapshotToReturningLearner,
+				Outline: "A learner that has crashed must catch up by a snapshot before its promotion.",
+			},
+			{
+				Name: "missed-demotion", Fault: moves.Demote, script: sendDemotionInSnapshot,
+				Outline: "A node that has missed its demotion must catch up by a snapshot before its promotion.",
+			},
 		},
 	},
 }

@@ -10,6 +10,7 @@ var transfers = []Rule{
 		Script:    transferLosesNothing,
 		Statement: "A transfer to a node that lags loses nothing",
 		Situation: "C lacks a committed write when the transfer to it is requested",
+		Outline:   "Transfer to C while it lacks a write and more arrive.",
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
 	},
 	{
@@ -19,6 +20,7 @@ var transfers = []Rule{
 		Rounds:    2,
 		Statement: "A leader gives up a transfer that fails",
 		Situation: "The cluster does not refuse a transfer to a node that is cut off",
+		Outline:   "Transfer to an isolated node, write, and deliver the request late.",
 		faults:    []moves.Kind{moves.Transfer},
 	},
 }

@@ -14,22 +14,21 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 )
 
-// OwnRequest is a request of an application, whose meaning Capsize does not know. Its templates are those of a node,
-// with a name in .Key, its Raft group in .Group, and a unique number in .Value. Later requests with the same key can
-// use the values that it keeps.
+// OwnRequest is a request of an application, whose meaning Capsize does not know. Later requests with the same key can
+// use the values that a request keeps.
 type OwnRequest struct {
 	SequenceStep `yaml:",inline"`
-	// Ignore has the fields of a read's answer that may change in a failover, such as "term" or "jobs.*.age".
+	// Ignore lists the fields of a read's answer that may change in a failover, such as `term` or `jobs.*.age`.
 	Ignore []string `yaml:"ignore,omitempty"`
 	// Unordered is true if the arrays in a read's answer have no defined order.
 	Unordered bool `yaml:"unordered,omitempty"`
-	// ShownBy names the read that must keep showing the value of a change, or is "none" if the value need not stay. By
-	// default, Capsize finds that out.
+	// ShownBy names the read that must keep showing each value of a change, or is `none`. By default, Capsize finds that
+	// out.
 	ShownBy string `yaml:"shown-by,omitempty"`
 	// Retention limits the promise of a change, for an application that drops old values on purpose.
 	Retention *Retention `yaml:"retention,omitempty"`
-	// Fresh says whether a read must show every change that was acknowledged before it began. By default it must only if
-	// the file has "consistency: linearizable".
+	// Fresh is true if a read must show every change that was acknowledged before it began. That is the default if the
+	// file has `consistency: linearizable` and no registers.
 	Fresh *bool `yaml:"fresh,omitempty"`
 
 	about     requests.Request

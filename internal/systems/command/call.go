@@ -19,18 +19,15 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Call is how a node is asked to do or report something apart from the operations of clients: with a request, a
-// command on its host, or an operation of the client program.
-//
-// The rules of Answers decide the outcome. A request without rules succeeds with a status of 2xx or OK. The rules of a
-// command match its output, and without a matching rule it succeeds if it exits with 0.
+// Call is a request, a command or an operation of the client program that queries or administers a node. By default it
+// succeeds with a status of 2xx or OK, or with the exit status 0.
 type Call struct {
 	Request `yaml:",inline"`
-	// Port is the name of the port to which the request is sent. Empty: "client".
+	// Port is the name of the port for the request. The default is `client`.
 	Port string `yaml:"port,omitempty"`
-	// Command runs on the node, in its directory. Its arguments are templates as in start.
+	// Command runs on the node instead of a request, in its directory. The first 32 KiB of its output are the answer.
 	Command []string `yaml:"command,omitempty"`
-	// Program is true if the client program performs the operation.
+	// Program is true if the client program performs the call instead.
 	Program bool `yaml:"program,omitempty"`
 
 	f       string // the name of the operation for the client program

@@ -14,10 +14,10 @@ var templateAction = lazy.Compile(`\{\{ *\.[A-Z]`)
 
 // Check is one of the system's own checks.
 type Check struct {
-	// Command runs after a run, on the checker's machine and in the file's directory, with the run directory as its last
-	// argument. Each line that it prints is a finding. If it does not exit with 0, the run is not valid.
+	// Command runs after a run, in the directory of the system file, with the run directory as its last argument. Each
+	// line that it prints is a finding, and any exit status but 0 makes the run unknown.
 	Command []string `yaml:"command"`
-	// Timeout is how long the command may take. 0: a minute.
+	// Timeout is how long the command may take. The default is a minute.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 }
 

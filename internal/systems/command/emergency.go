@@ -15,25 +15,23 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Restore is how the whole cluster is restored from a backup: see [systems.Restore]. The templates of its calls, and
-// those of a node at its first start afterwards, get the path of the backup as .Backup.
+// Restore is how the whole cluster is restored from a backup: see [systems.Restore]. The backup must be one file of at
+// most 1 GiB.
 type Restore struct {
-	// Files are copied to each node in the runs that have a restore. If one does not exist, the fault is not supported.
+	// Files lists tools that are copied only in runs with a restore. If one is missing, the fault is not supported.
 	Files []File `yaml:"files,omitempty"`
-	// Backup is a command that writes .Backup, a request whose answer is the backup, or the operation "backup" of the
-	// client program, which writes args.file.
+	// Backup is a command or an operation of the client program that writes `.Backup`, or a request whose answer is the
+	// backup.
 	Backup *Call `yaml:"backup"`
-	// Prepare is a command that makes the data of each node from .Backup.
+	// Prepare is a command that makes the data of each node from `.Backup`.
 	Prepare *Call `yaml:"prepare,omitempty"`
-	// Load makes a new cluster take over the backup: a command, a request, whose body is the backup unless it has
-	// another one, or the operation "load" of the client program, which reads args.file.
+	// Load is a call that loads the backup into the new cluster. A request without a body sends the backup.
 	Load *Call `yaml:"load,omitempty"`
 	// KeepsRevisions is true if the revisions continue from those in the backup.
 	KeepsRevisions bool `yaml:"keeps-revisions,omitempty"`
 }
 
-// Rebuild is how the cluster is rebuilt from one survivor: see [systems.Rebuild]. .Survivor is true in the templates of
-// that node at its first start afterwards.
+// Rebuild is how the cluster is rebuilt from one survivor: see [systems.Rebuild].
 type Rebuild struct {
 	// Prepare is a command that changes the files of the survivor while it is down.
 	Prepare *Call `yaml:"prepare,omitempty"`

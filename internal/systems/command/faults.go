@@ -15,12 +15,12 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Fault is one of the system's own faults, which the fault custom injects.
+// Fault is one of the system's own faults.
 type Fault struct {
-	// Inject makes the fault active on the node of its templates. The values that it keeps last until heal.
+	// Inject makes the fault active on `.Node`. The values that it keeps last until Heal.
 	Inject *SequenceStep `yaml:"inject"`
-	// Heal ends the fault. It must succeed also if the fault is not active, because it follows an injection that has
-	// failed, and a restart.
+	// Heal ends the fault. It must succeed even if the fault is not active, because it also follows a failed
+	// injection and a restart.
 	Heal *Call `yaml:"heal"`
 }
 

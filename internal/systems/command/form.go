@@ -14,22 +14,23 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Step is a step to form a cluster of running nodes: it initialises the first node, or adds another one. It
-// is repeated until it succeeds.
+// Step is a call that helps to form the cluster. Each step is repeated until it succeeds, and what it keeps lasts for
+// the whole run.
 type Step struct {
-	For     string   `yaml:"for"`     // "first" (node), "others" (one after the other) or "all"; empty: first
-	Command []string `yaml:"command"` // runs on that node, in its directory; templates as in start
+	// For chooses the nodes for which the step runs, one after the other: `first` (the default), `others` or `all`.
+	For string `yaml:"for"`
+	// Command runs on that node instead of a request, in its directory.
+	Command []string `yaml:"command"`
 	// Request is an alternative to Command. The data of its templates is the node of the step, as in start.
 	Request `yaml:",inline"`
-	// Port is the name of the port to which the request is sent. Empty: "client".
+	// Port is the name of the port for the request. The default is `client`.
 	Port string `yaml:"port,omitempty"`
-	// Program is true if the client program of the first node performs the operation "form" instead.
+	// Program is true if the client program performs the call instead.
 	Program bool `yaml:"program,omitempty"`
-	// On is the node that gets the request, or whose client program is used: "first", or "node" for that of the step.
-	// Empty: first.
+	// On is the node that gets the request: `first` (the default), or `node` for the one that For has chosen.
 	On string `yaml:"on,omitempty"`
-	// Keep has selectors of the answer, by the names under which all later templates get their values:
-	// {{.Kept "name"}}. A step for several nodes keeps them for each. Append "| secret" to hide a value in all results.
+	// Keep has selectors of the answer, by the names under which later templates get their values from `.Kept`. Append `|
+	// secret` to hide a value in all results.
 	Keep map[string]string `yaml:"keep,omitempty"`
 
 	call SequenceStep

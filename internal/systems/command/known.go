@@ -7,24 +7,22 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
-// Known describes findings that are known already. They are counted, but are no violations.
+// Known is an entry that accepts the findings of a known bug.
 type Known struct {
-	// Kind is the kind of the finding, as in verdict.json: crash or stale-read, for example. The kind outage
-	// includes every finding that something did not happen in time, and the kind any, which needs Log, all findings
-	// from that line on.
+	// Kind is a kind of finding, such as `stale-read`: see docs/checkers.md.
 	Kind string `yaml:"kind"`
-	// Match is a regular expression for a part of the finding: the output of a node from the cause of its crash on, or
-	// the title and the explanation of another violation. Only the latter may do without it.
+	// Match is a regular expression for the title or the explanation of the finding. The kinds of a process need it for
+	// the node's output, and allow no other condition.
 	Match string `yaml:"match,omitempty"`
-	// Note is shown with the count, such as the number of an issue.
+	// Note is a remark that reports show, such as the number of an issue.
 	Note string `yaml:"note,omitempty"`
-	// Rule restricts the entry to the script of one rule of Raft, such as vote-for-newer-log.
+	// Rule restricts the entry to the script of one rule of Raft.
 	Rule string `yaml:"rule,omitempty"`
-	// Fault restricts the entry to runs in which this fault takes effect, or with "none" to runs without faults.
+	// Fault restricts the entry to runs in which this fault takes effect, or with `none` to runs without faults.
 	Fault string `yaml:"fault,omitempty"`
 	// Log restricts the entry to runs in which this regular expression matches in the log of a node.
 	Log string `yaml:"log,omitempty"`
-	// Name is shown instead of the other keys, such as the name of a bug with a long pattern.
+	// Name is shown in reports instead of the other keys.
 	Name string `yaml:"name,omitempty"`
 	// Cause restricts the entry to one of the open bugs that Capsize recognizes, such as hashicorp-raft-697.
 	Cause string `yaml:"cause,omitempty"`

@@ -11,10 +11,10 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Action is maintenance that must not change what clients see, such as a snapshot or a compaction.
+// Action is a call that must not change what clients see, such as a compaction.
 type Action struct {
 	Call `yaml:",inline"`
-	// First is the older form of one step under Before, whose whole answer the templates get as .Answer.
+	// First is a call that runs first, instead of those under `before`. The templates get its whole answer as `.Answer`.
 	First *Call `yaml:"first,omitempty"`
 }
 

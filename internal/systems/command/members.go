@@ -13,35 +13,40 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 )
 
-// Members is how the members of a cluster are listed and changed. A system may lack any of the changes. Their
-// templates see the node that is changed. If they use .Group, they change one of several Raft groups instead.
+// Members is how the members are listed and changed. The templates see the node that is changed. If they use `.Group`,
+// they change only that Raft group.
 type Members struct {
+	// List is the call with which a node lists the members. It is required.
 	List *MemberList `yaml:"list"`
-	// Add adds a voter. If there is only Remove, a node joins by itself when it is started.
+	// Add adds a voter. Without it, a node must ask to be added when it starts.
 	Add *MemberCall `yaml:"add,omitempty"`
-	// StartFirst is true if a node must run before Add or AddLearner. Otherwise it is started afterwards.
+	// StartFirst is true if a node must run before it is added.
 	StartFirst bool `yaml:"start-first,omitempty"`
 	// AddLearner adds a member without a vote.
 	AddLearner *MemberCall `yaml:"add-learner,omitempty"`
-	Promote    *MemberCall `yaml:"promote,omitempty"` // gives a vote to a learner
-	Demote     *MemberCall `yaml:"demote,omitempty"`  // makes a learner of a voter
-	Remove     *MemberCall `yaml:"remove,omitempty"`
+	// Promote makes a voter of a learner.
+	Promote *MemberCall `yaml:"promote,omitempty"`
+	// Demote makes a learner of a voter. It needs Promote.
+	Demote *MemberCall `yaml:"demote,omitempty"`
+	// Remove removes a member.
+	Remove *MemberCall `yaml:"remove,omitempty"`
 	// Replace removes a member and adds a voter with another ID on the same node, in one call.
 	Replace *MemberCall `yaml:"replace,omitempty"`
-	// Exits matches the log lines with which a correct node may exit after it was removed, or while it joins.
+	// Exits is a regular expression for the log lines with which a correct node may exit while it is removed or joins.
 	Exits string `yaml:"exits,omitempty"`
-	// NoStatusWhenRemoved is true for a system whose nodes must not be asked for their status during their removal.
+	// NoStatusWhenRemoved is true if a node must not be asked for its status during its removal.
 	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`
-	// Timeout is how long each call for the list, a change or a transfer may take. 0: as admin-timeout says.
+	// Timeout replaces AdminTimeout for the list, the changes and the transfers.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 
 	exits *regexp.Regexp
 }
 
-// MemberCall is a call that changes the members or the leader.
+// MemberCall is a call that changes the members or the leader. An answer that means `ok` must prove that the change is
+// committed.
 type MemberCall struct {
 	Call `yaml:",inline"`
-	// On is the node that gets the call: "leader", or "node" for the one that is changed. Empty: the leader.
+	// On is the node that gets the call: `leader` (the default), or `node` for the one that is changed.
 	On string `yaml:"on,omitempty"`
 }
 
@@ -51,19 +56,18 @@ const (
 	onNode   = "node"
 )
 
-// MemberList is how a node reports the members. The selectors and templates after Match apply to each member.
+// MemberList is how a node reports the members. The selectors and templates after Each and Match apply to each member.
 type MemberList struct {
 	Call `yaml:",inline"`
 	// Each selects an array with an element for each member, or an object whose keys are their IDs.
 	Each string `yaml:"each,omitempty"`
-	// Match replaces Each: it is a regular expression, of which each match is a member.
+	// Match replaces Each by a regular expression, of which every match is a member.
 	Match string `yaml:"match,omitempty"`
-	// Node selects the name of the member's node, its address or a URL. It can also be a template over .Answer. Empty:
-	// the ID is one of these.
+	// Node selects the name, address or URL of the member's node, and may be a template. The default is the ID.
 	Node string `yaml:"node,omitempty"`
-	// ID selects the ID, which is a number or a string. Empty: the key of the element, or else what Node selects.
+	// ID selects the ID, a number or a string. The default is the element's key, or else the node.
 	ID string `yaml:"id,omitempty"`
-	// Learner is a template over .Answer that gives "true" for a member without a vote.
+	// Learner is a template over `.Answer` that gives `true` for a member without a vote.
 	Learner string `yaml:"learner,omitempty"`
 	// Joint is such a template for a member whose vote is being changed by joint consensus.
 	Joint string `yaml:"joint,omitempty"`

@@ -13,9 +13,12 @@ import (
 
 // Origin is the user's file from which a run has made its copy.
 type Origin struct {
-	File     string `yaml:"file"`               // its absolute path
-	Checkout string `yaml:"checkout,omitempty"` // the root of its git working tree, if it has one
-	SHA256   string `yaml:"sha256"`             // of its text at that time
+	// File is the absolute path of the file.
+	File string `yaml:"file"`
+	// Checkout is the root of its Git working tree, if it has one.
+	Checkout string `yaml:"checkout,omitempty"`
+	// SHA256 is the digest of its text at that time.
+	SHA256 string `yaml:"sha256"`
 }
 
 // originOf returns the origin that copies of a file get.

@@ -16,12 +16,12 @@ import (
 
 // Lock is what a system promises for its locks.
 type Lock struct {
-	// Lease is how long a grant or a renewal lasts at least: a duration such as 2s, or "none" if a lock is held until it
-	// is released. The default of the workload plain-lock is none.
+	// Lease is how long a grant or a renewal lasts at least, or `none` if a lock is held until its release. The default
+	// of `plain-lock` is `none`.
 	Lease string `yaml:"lease,omitempty"`
-	// Fencing is true if the tokens of the workload plain-lock are integers that rise with each grant of a lock.
+	// Fencing is true if the tokens of `plain-lock` are integers that rise with each grant.
 	Fencing bool `yaml:"fencing,omitempty"`
-	// Renews is true if the client program performs the operation renew of that workload.
+	// Renews is true if the client program performs `renew`.
 	Renews bool `yaml:"renews,omitempty"`
 }
 

@@ -12,13 +12,15 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Recreate is how a Raft group is created and deleted. The calls go to any node, and their templates get .Group. Each
-// must answer when it has taken effect, and succeed also if an earlier call has done its work.
+// Recreate is how a Raft group is created and deleted. Each call may go to any node, must answer only when it has taken
+// effect, and must succeed if it is repeated.
 type Recreate struct {
-	// Group is the name of a further group, which does not exist at first and which no workload uses. Empty: "scratch".
-	Group  string `yaml:"group,omitempty"`
-	Create *Call  `yaml:"create"`
-	Delete *Call  `yaml:"delete"`
+	// Group is the name of an extra group that no workload uses. The default is `scratch`.
+	Group string `yaml:"group,omitempty"`
+	// Create creates the group `.Group`.
+	Create *Call `yaml:"create"`
+	// Delete deletes that group.
+	Delete *Call `yaml:"delete"`
 }
 
 func (r *Recreate) name() string { return cmp.Or(r.Group, "scratch") }

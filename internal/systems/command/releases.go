@@ -7,12 +7,16 @@ import (
 	"strings"
 )
 
-// Release is another release of the system. What it does not have is as in the rest of the file.
+// Release is another release of the system. These keys replace those of the file.
 type Release struct {
+	// Install builds this release.
 	Install []string `yaml:"install,omitempty"`
-	Files   []File   `yaml:"files,omitempty"`
-	Start   []string `yaml:"start,omitempty"`
-	Env     []string `yaml:"env,omitempty"`
+	// Files lists its files.
+	Files []File `yaml:"files,omitempty"`
+	// Start is its command line.
+	Start []string `yaml:"start,omitempty"`
+	// Env has its environment variables.
+	Env []string `yaml:"env,omitempty"`
 }
 
 // InRelease returns the system in another release.

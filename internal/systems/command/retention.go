@@ -16,12 +16,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 )
 
-// Retention says which values of a change an application keeps at least. If both fields are set, it keeps a value only
-// while both conditions hold.
+// Retention says which values of a change an application keeps at least. With both keys, a value stays only while both
+// conditions hold.
 type Retention struct {
 	// Count promises that a value stays until so many further changes have been sent, of any name.
 	Count int `yaml:"count,omitempty"`
-	// Time promises that a value stays for so long after its change was sent.
+	// Time promises that a value stays for so long after its change was sent, such as `30s` or `7d`.
 	Time time.Duration `yaml:"time,omitempty"`
 }
 

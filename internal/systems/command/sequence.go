@@ -17,11 +17,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
-// SequenceStep is a request or a command that others follow. They are made only if it succeeds.
+// SequenceStep is a call that others follow only if it succeeds.
 type SequenceStep struct {
 	Call `yaml:",inline"`
-	// Keep has selectors of the answer, by the names under which later templates get their values: {{.Kept "name"}}.
-	// Append "| secret" to hide a value in all results.
+	// Keep has selectors of the answer, by the names under which later templates get their values from `.Kept`. Append `|
+	// secret` to hide a value in all results.
 	Keep map[string]string `yaml:"keep,omitempty"`
 	// ReadOnly is true if the step changes nothing that clients can see. After any other step, a failure of the sequence
 	// is indeterminate. The default is true for a GET that does not send .Value.

@@ -24,137 +24,146 @@ import (
 
 // Spec is a system file, which says how a node is started and how a client talks to it.
 type Spec struct {
+	// Name is the name of the system in reports.
 	Name string `yaml:"name"`
-	// Install is a command, such as a build, that runs on this machine in the file's directory before
-	// anything else.
+	// Install is a command, such as `[make, node]`, that runs first, on the checker's machine and in the file's
+	// directory.
 	Install []string `yaml:"install"`
-	// Package is the Go package of the node's program, which checker simulate builds: a directory relative to the
-	// file, or an import path of the module there.
+	// Package is the Go package of the node's program for virtual time: a directory relative to the file, or an import
+	// path.
 	Package string `yaml:"package,omitempty"`
-	// Packages has the Go packages of the client program and of the commands, by the names of their programs. They are
-	// written like Package, and checker simulate runs them inside the simulation.
+	// Packages has the Go packages of the client program and of the commands for virtual time, by the names of their
+	// programs.
 	Packages map[string]string `yaml:"packages,omitempty"`
 	// BuildFlags are flags of the go command for Package and Packages. Without -tags among them, those of Install apply.
 	BuildFlags []string `yaml:"build-flags,omitempty"`
-	// VirtualDate is the day on which virtual time begins, such as 2026-01-01. Empty: 2000-01-01.
+	// VirtualDate is the day on which virtual time begins. The default is 2000-01-01 with Package, and 2026-01-01
+	// without.
 	VirtualDate string `yaml:"virtual-date,omitempty"`
-	// Image is a container image with the node's program. It is started as the image says, unless Start or Args is set.
+	// Image is a container image with the node's program, which the engine must already have. It is started as the image
+	// says, unless Start or Args is set.
 	Image string `yaml:"image,omitempty"`
-	// Args replace the image's CMD, the arguments of its entry point. They are templates like Start.
+	// Args replaces the image's CMD. Each argument is a template.
 	Args []string `yaml:"args,omitempty"`
-	// Aliases are further host names in Docker, each with the node to which it leads.
+	// Aliases has further host names in Docker, each with its node, as in `{store1: n1}`.
 	Aliases map[string]string `yaml:"aliases,omitempty"`
 	// WorkingDir replaces the image's WORKDIR.
 	WorkingDir string `yaml:"working-dir,omitempty"`
-	// Files are copied to each node before it starts.
+	// Files lists what is copied to each node before it starts.
 	Files []File `yaml:"files"`
-	// Ports are the ports that a node binds, by name. The port for clients is named "client".
+	// Ports has the ports that a node binds, by name. The port for clients must be named `client`.
 	Ports map[string]Port `yaml:"ports"`
 	// Authority is a reference such as secret(file:authority.pem) to the certificate and the private key that sign the
 	// certificates of the nodes and clients. If it is empty, Capsize makes an authority of its own.
 	Authority string `yaml:"authority,omitempty"`
-	// OneAddress is true if the nodes advertise one address, the same for all peers and clients.
+	// OneAddress is true if a node must advertise the same address to all peers. Each node then gets a network namespace,
+	// and uses `.Listen` instead of `.Dial`.
 	OneAddress bool `yaml:"one-address"`
-	// PeersByName is true if the nodes find each other by the host names that .Dial then returns, and so survive a change
+	// PeersByName is true if the nodes find each other by the host names that `.Dial` then returns, and survive a change
 	// of their IP addresses.
 	PeersByName bool `yaml:"peers-by-name,omitempty"`
 	// Start is the command line of a node. Each argument is a template; empty results are omitted.
 	Start []string `yaml:"start"`
-	// Env are environment variables of the process, NAME=value. Each is a template. The file may have a map instead.
+	// Env has the environment variables of a node, as a map or a list of `NAME=value`. Each value is a template.
 	Env []string `yaml:"env"`
-	// Vary has the system's own settings by name, each with the values to test. The first value is the default.
-	// Templates get the value of a run from .Setting, and --settings chooses one.
+	// Vary has the system's own settings by name, each with the values that searches test. The first value is the
+	// default. Scripts force snapshots with low values of the settings whose names contain `snap`, `compact`, `keep`,
+	// `retain` or `trail`.
 	Vary map[string][]string `yaml:"vary,omitempty"`
-	// ClusterSizes are the numbers of nodes that the system supports. A search tests these and no others, and reports a
-	// size with which the system does not start. Empty: a search tries 1 to 7 nodes, and leaves out those that fail.
+	// ClusterSizes lists the numbers of nodes that the system supports. By default a search tries 1 to 7 nodes, and
+	// leaves out the sizes that do not start.
 	ClusterSizes []int `yaml:"cluster-sizes,omitempty"`
-	// StartAfter makes the nodes start one after the other. With "serving" each waits until the one before it serves
-	// requests, and with a duration such as "2s" for that long. Empty: all start at once.
+	// StartAfter starts each node when the previous one is `serving`, or after a duration such as `2s`. By default all
+	// start at once.
 	StartAfter string `yaml:"start-after,omitempty"`
-	// Ready succeeds once a node that has started accepts requests. Until then nothing else is sent to it.
+	// Ready is a call that succeeds once a started node accepts requests, even before the cluster is formed. Until then
+	// the node gets no other request.
 	Ready *Call `yaml:"ready,omitempty"`
-	// Form are the steps that form a cluster of the started nodes. It is empty if the nodes do that on their
-	// own.
+	// Form lists the steps that form a cluster of the started nodes, if these do not do that by themselves.
 	Form []Step `yaml:"form"`
-	// AfterRestart are the steps that a node needs after each start but its first, such as unsealing. They follow Ready,
-	// each is repeated until it succeeds, and until then nothing else is sent to the node.
+	// AfterRestart lists the steps that a node needs after each restart, such as unsealing. They follow Ready, and each
+	// is repeated until it succeeds.
 	AfterRestart []*SequenceStep `yaml:"after-restart,omitempty"`
-	// ReadyLimit is how long a node may take from its start until it serves, unless --ready-limit is given. 0: 20s.
+	// ReadyLimit is how long a node may take from a start until it serves. The default is 20s, and the maximum an hour.
 	ReadyLimit time.Duration `yaml:"ready-limit,omitempty"`
-	// AdminTimeout is how long a request or a command may take that is no operation of a client, such as a step of form
-	// or a change of the members. 0: see docs/system-file.md.
+	// AdminTimeout is how long an administrative call may take, up to ten minutes. The default is between 0.5s and 10s,
+	// and longer for a restore or a rebuild.
 	AdminTimeout time.Duration `yaml:"admin-timeout,omitempty"`
-	// Stop is how a node is shut down gracefully; nil means SIGTERM.
+	// Stop says how a node is shut down gracefully. The default is SIGTERM.
 	Stop *Stop `yaml:"stop"`
-	// Data is the directory, below the node's, of what the node must not lose. It is created before each start.
-	// With an Image it may be an absolute path, such as /data.
+	// Data is the directory, below the node's own, that has all durable data. Disk faults apply only there. With Image it
+	// may be an absolute path.
 	Data string `yaml:"data"`
-	// CreatesData is true if the node creates Data itself, and must not find it at its first start. Nil: a run finds that
-	// out if the cluster does not start with the directory.
+	// CreatesData is true if a node must not find its data directory at its first start. That rules out disk faults.
 	CreatesData *bool `yaml:"creates-data,omitempty"`
-	// MaxValueSize is the size of the largest value that the system stores, in bytes. The requests of get, put and cas
-	// must then work with text as well as with integers. 0: values are integers.
+	// MaxValueSize is the size in bytes of the largest value that the system stores, up to 16 MiB. With this key, some
+	// tests write text instead of integers.
 	MaxValueSize int64 `yaml:"max-value-size,omitempty"`
-	// MaxKeySize and MaxBatchSize are the bytes of the largest key, and of the largest unit in which the system sends,
-	// stores or applies several writes.
-	MaxKeySize   int `yaml:"max-key-size,omitempty"`
+	// MaxKeySize is the size in bytes of the largest key that the system stores.
+	MaxKeySize int `yaml:"max-key-size,omitempty"`
+	// MaxBatchSize is the size in bytes of the largest unit in which the system sends or stores several writes.
 	MaxBatchSize int `yaml:"max-batch-size,omitempty"`
-	// Consistency has the models that the system promises. Each workload is checked for the first one that it has.
-	// Empty: each for its strictest.
+	// Consistency lists the models that the system promises. A workload is checked for the first one that applies to it,
+	// and by default for its strictest.
 	Consistency Models `yaml:"consistency,omitempty"`
-	// Checksums is true if a node detects damaged files and messages, so that it must never answer wrongly after them.
+	// Checksums is true if a node detects every flipped bit in its files and messages, so that it must never answer
+	// wrongly after one.
 	Checksums bool `yaml:"checksums,omitempty"`
-	// WALFiles is the pattern of the segments of the log, the only files in Data that a crash can leave incomplete.
-	// Empty: any file can be.
+	// WALFiles is the pattern of the log's segments, such as `*.wal`, if a crash can leave no other file incomplete.
 	WALFiles string `yaml:"wal-files,omitempty"`
-	// Trace is the file, below the node's directory, to which a node appends the events of the protocol in the format
-	// of docs/logs-and-traces.md.
-	Trace  string   `yaml:"trace,omitempty"`
+	// Trace is the file, below the node's directory and outside Data, to which a node appends the events of the protocol.
+	Trace string `yaml:"trace,omitempty"`
+	// Client says how clients perform their operations.
 	Client Requests `yaml:"client"`
-	Status *Status  `yaml:"status"`
-	State  *State   `yaml:"state"`
-	// Protos are the .proto files or descriptor sets with the gRPC methods that the file calls. Without them, the types
-	// come from the server's reflection.
+	// Status is a call that asks a node for its role and term, so that faults can target the leader.
+	Status *Status `yaml:"status"`
+	// State is a request for digests of a node's state, with which the nodes are compared at the end.
+	State *State `yaml:"state"`
+	// Protos lists the .proto files or descriptor sets of the gRPC methods. By default the types come from the server's
+	// reflection.
 	Protos []string `yaml:"protos,omitempty"`
-	// ProtoPaths are directories in which the imports of Protos are searched first.
+	// ProtoPaths lists the directories in which the imports of Protos are searched first.
 	ProtoPaths []string `yaml:"proto-paths,omitempty"`
-	// Members is how the members are listed and changed, for the faults of the group membership.
+	// Members says how the members are listed and changed. It needs Status, and a removal also needs Data.
 	Members *Members `yaml:"members,omitempty"`
-	// Transfer makes the node of its templates the leader.
+	// Transfer is a call that makes `.Node` the leader.
 	Transfer *MemberCall `yaml:"transfer,omitempty"`
-	// Recreate is how a Raft group is deleted and created again, for the fault recreate-group.
+	// Recreate says how a Raft group is deleted and created again, for the fault `recreate-group`.
 	Recreate *Recreate `yaml:"recreate,omitempty"`
-	// Maintenance has the actions of the fault maintain, by name.
+	// Maintenance has the actions of the fault `maintain`, by name.
 	Maintenance map[string]*Action `yaml:"maintenance,omitempty"`
-	// Faults are the system's own faults, by name, for the fault custom.
+	// Faults has the system's own faults, by name, for the fault `custom`.
 	Faults map[string]*Fault `yaml:"faults,omitempty"`
-	// Checks are commands that judge a run besides the checkers, by name.
+	// Checks has commands that judge a run besides the built-in checkers, by name.
 	Checks map[string]Check `yaml:"checks,omitempty"`
-	// LeaderLine matches the log line of a node that becomes the leader. Its first group is the term.
+	// LeaderLine is a regular expression for the log line of a new leader. The term is its group `term`, or else its
+	// first group.
 	LeaderLine string `yaml:"leader-line"`
-	// RoleLine, VoteLine and ApplyLine match the log lines of a node that takes a role, grants a vote and applies an
-	// entry. docs/logs-and-traces.md has the names of their groups.
-	RoleLine  string `yaml:"role-line,omitempty"`
-	VoteLine  string `yaml:"vote-line,omitempty"`
+	// RoleLine is a regular expression for the log line of a node that takes a role, with the groups `term` and `role`.
+	RoleLine string `yaml:"role-line,omitempty"`
+	// VoteLine is a regular expression for the log line of a granted vote, with the groups `term` and `candidate`. It
+	// must not match a pre-vote.
+	VoteLine string `yaml:"vote-line,omitempty"`
+	// ApplyLine is a regular expression for the log line of an applied entry, with the groups `index` and `digest`.
 	ApplyLine string `yaml:"apply-line,omitempty"`
 	// VoteLineAfterSync is true if a vote is durable when it is logged, so that a restart must not undo it.
 	VoteLineAfterSync bool `yaml:"vote-line-after-sync,omitempty"`
-	// Groups is the number of Raft groups on a node; 0 means one for each of GroupNames, or else 1.
+	// Groups is the number of Raft groups on a node. The default is one for each of GroupNames, or else 1.
 	Groups int `yaml:"groups,omitempty"`
-	// MaxGroups is the largest value of the flag --groups, which templates get as .Groups. 0: the number is fixed.
+	// MaxGroups is the largest value of `--groups`. Without it, the number of groups is fixed.
 	MaxGroups int `yaml:"max-groups,omitempty"`
-	// GroupNames are the names of the groups. The default is 0, 1, 2 …
+	// GroupNames lists the names of the groups. The default is 0, 1, 2 and so on.
 	GroupNames []string `yaml:"group-names,omitempty"`
-	// GroupBy is a template that gives the name of the group that holds .Key, or "hash" for the CRC-32 of the key
-	// modulo the number of groups. Requests get the name as .Group.
+	// GroupBy is a template that gives the group of `.Key`, or `hash` for the key's CRC-32 modulo the number of groups.
 	GroupBy string `yaml:"group-by,omitempty"`
 	// SpanGroups is true if a transaction may have keys of several groups.
 	SpanGroups bool `yaml:"span-groups,omitempty"`
-	// Expected matches the errors that the system documents; if empty, no error is unexpected.
+	// Expected is a regular expression for the errors that the system documents. If it is set, any other error makes a
+	// run unknown.
 	Expected string `yaml:"expected-errors"`
-	// Known are findings that runs and searches count and go past.
+	// Known lists the known bugs, which runs and searches count and go past.
 	Known []Known `yaml:"known,omitempty"`
-	// ServeWithin is how long a connected quorum may take until it serves: a duration, or "none" for no limit.
+	// ServeWithin is how long a connected quorum may take to serve under faults, or `none`. The default is 30s.
 	ServeWithin string `yaml:"serve-within"`
 	// AnyQuorum is true if a connected quorum serves even while other nodes reach a part of it, as with PreVote.
 	AnyQuorum bool `yaml:"any-quorum"`
@@ -162,16 +171,17 @@ type Spec struct {
 	StableLeader bool `yaml:"stable-leader,omitempty"`
 	// Traits are further keys that say how the system behaves.
 	Traits traits.Declared `yaml:",inline"`
-	// Restore and Rebuild are what operators do in an emergency, for the faults of these names.
+	// Restore says how the cluster is restored from a backup. It needs Data, a single Raft group, and Status or State.
 	Restore *Restore `yaml:"restore,omitempty"`
+	// Rebuild says how the cluster is rebuilt from one survivor. It needs the same as a restore, and Members.
 	Rebuild *Rebuild `yaml:"rebuild,omitempty"`
-	// Releases are other releases of the system, by name, for the fault upgrade.
+	// Releases has other releases of the system, by name, for the fault `upgrade`.
 	Releases map[string]Release `yaml:"releases,omitempty"`
-	// Failpoints is the name of the port at which a node serves its failpoints as gofail does; empty: it has none.
+	// Failpoints is the name of the port at which a node serves gofail's failpoints.
 	Failpoints string `yaml:"failpoints,omitempty"`
-	// Directory is the base of relative paths; empty means the directory of the file.
+	// Directory is the base of relative paths. The default is the directory of the file.
 	Directory string `yaml:"directory"`
-	// CopyOf is set only in the copy that a run saves.
+	// CopyOf names the original file, and is set only in the copy that a run saves.
 	CopyOf *Origin `yaml:"copy-of,omitempty"`
 
 	origin *Origin    // of the copies of this file; nil if it was not read from one
@@ -191,70 +201,77 @@ type Spec struct {
 	calls      map[string]*Call // by their keys in the file
 }
 
-// File is a file or a directory that a node needs.
+// File is a file, or a directory with up to 10,000 files, that a node needs.
 type File struct {
-	From string `yaml:"from"` // relative to the YAML file's directory; a plain name is also looked up in $PATH
-	To   string `yaml:"to"`   // below the node's directory, or absolute in an image; empty: the base name of From
-	Mode uint32 `yaml:"mode"` // 0: 0755, and in a directory each file's own
-	// Or replaces From if that does not exist, as for a tool that has another name in older releases.
+	// From is a path relative to the system file, or a program in `$PATH`.
+	From string `yaml:"from"`
+	// To is a path below the node's directory, or an absolute one in an image. The default is the base name of From.
+	To string `yaml:"to"`
+	// Mode has the permissions in octal. The default is 0755, but the files of a directory keep their own.
+	Mode uint32 `yaml:"mode"`
+	// Or replaces From if that does not exist.
 	Or string `yaml:"or,omitempty"`
-	// Template is true if the file, or each file of the directory, is a template like Start.
+	// Template is true if each file is a template. Such files must be in UTF-8, and may have 256 KiB together.
 	Template bool `yaml:"template,omitempty"`
 }
 
 // Port is a port of a node.
 type Port struct {
-	Number int  `yaml:"number"` // used if each node has its own IP address
-	Peer   bool `yaml:"peer"`   // for connections between nodes; those of clients too if the name is "client"
+	// Number is the port's number. On loopback, a free port replaces it.
+	Number int `yaml:"number"`
+	// Peer is true if nodes connect to each other at this port. Set it also for `client` if followers forward requests
+	// there.
+	Peer bool `yaml:"peer"`
 	// TLS is true if the port has TLS. Nodes and clients then get certificates, and requests to it use HTTPS.
 	TLS bool `yaml:"tls,omitempty"`
 }
 
-// Requests are how clients read and write keys: with HTTP requests, with gRPC calls or with a program.
+// Requests says how clients read and write: with HTTP requests, with gRPC calls or with a program.
 type Requests struct {
-	// Program is a command line that runs on the checker's machine, in the file's directory, once for each
-	// client. Each argument is a template, in which .Dial returns the address of a port of the client's node,
-	// and .Peers all nodes.
-	// The program reads operations as JSON lines and prints an answer to each: see docs/client-programs.md.
+	// Program is the command line of a client program, which replaces the requests. Each argument is a template.
 	Program []string `yaml:"program"`
-	// Workloads are the workloads that the program supports besides those with reads, writes and
-	// compare-and-swaps of registers.
+	// Workloads lists the workloads that the program supports besides those of registers.
 	Workloads []string `yaml:"workloads"`
-	// Registers is false if the program performs only its Workloads, and no reads and writes of registers. Nil: true,
-	// unless there are Changes.
+	// Registers is false if the program reads and writes no registers. The default is true, unless the file has Changes.
 	Registers *bool `yaml:"registers,omitempty"`
-	// Queue adapts the workload "queue" to the system.
+	// Queue adapts the workload `queue` to the system.
 	Queue Queue `yaml:"queue,omitempty"`
-	// Lock adapts the workloads "plain-lock" and "lock" to the system.
+	// Lock adapts the workloads `plain-lock` and `lock` to the system.
 	Lock Lock `yaml:"lock,omitempty"`
-	// Swaps says whether the program performs compare-and-swaps. Nil: it gets none, and a run says so.
+	// Swaps is true if the program performs compare-and-swaps.
 	Swaps *bool `yaml:"swaps,omitempty"`
-	// Deletes and Watches are true if the program deletes keys, and if it watches them.
+	// Deletes is true if the program deletes keys.
 	Deletes bool `yaml:"deletes,omitempty"`
+	// Watches is true if the program watches keys.
 	Watches bool `yaml:"watches,omitempty"`
 
 	program []textTemplate
 	port    textTemplate
 	headers []header // those of Headers that use kept values
 
-	// Port is a template that gives the name of the port for a request, usually by .Group. Empty: "client".
-	Port    string            `yaml:"port,omitempty"`
+	// Port is a template that names the port for a request, usually by `.Group`. The default is `client`.
+	Port string `yaml:"port,omitempty"`
+	// Headers has the headers of all requests.
 	Headers map[string]string `yaml:"headers"`
-	Get     *Request          `yaml:"get"`
-	// GetStale is a read that may return a stale value, for the workloads with stale reads.
+	// Get is the request that reads a register.
+	Get *Request `yaml:"get"`
+	// GetStale is a read that may return a stale value.
 	GetStale *Request `yaml:"get-stale"`
-	Put      *Request `yaml:"put"`
-	CAS      *Request `yaml:"cas"`
-	// Delete removes a key. Its answer means "not-found" if the key did not exist.
+	// Put is the request that writes `.Value` to a register.
+	Put *Request `yaml:"put"`
+	// CAS is the request that writes `.Value` only if the register has the value `.Expected`.
+	CAS *Request `yaml:"cas"`
+	// Delete is the request that removes a key. A revision in its answer must be that of the removal.
 	Delete *Request `yaml:"delete,omitempty"`
-	// Watch is the request of the workload "watch", which also uses Get, Put and Delete.
+	// Watch is the request of the workload `watch`, which also needs revisions in the answers of Put.
 	Watch *Watch `yaml:"watch,omitempty"`
-	// Operations are the requests for the operations of other workloads, by the names of the workload and of the
-	// operation in a history.
+	// Operations has the requests of other workloads, as in `set: {add: …, read: …}`. docs/client-programs.md has the
+	// names of the operations.
 	Operations map[string]map[string]*Request `yaml:"operations,omitempty"`
-	// Changes and Reads are the requests of an application, by names of your choice, for the workload "application".
+	// Changes has up to 50 requests that change an application's state, by names of your choice.
 	Changes map[string]*OwnRequest `yaml:"changes,omitempty"`
-	Reads   map[string]*OwnRequest `yaml:"reads,omitempty"`
+	// Reads has up to 50 requests that read an application's state.
+	Reads map[string]*OwnRequest `yaml:"reads,omitempty"`
 
 	own []requests.Request
 	// acquire has the key keep of the request that acquires a plain lock.
@@ -265,22 +282,27 @@ type Requests struct {
 type Queue struct {
 	// Drain is true if a queue cannot be read. Clients then dequeue until it is empty.
 	Drain bool `yaml:"drain,omitempty"`
-	// Keys is the number of queues that clients use for a whole run. 0: they keep replacing queues by new ones.
+	// Keys limits the queues to `queue-1` up to this number, `capsize-ready` and `capsize-emergency`. By default, clients
+	// keep using new queues.
 	Keys int `yaml:"keys,omitempty"`
 }
 
-// Request is an HTTP request or a call of a gRPC method. The first of Answers that matches gives the outcome; without a
-// match the operation is indeterminate.
+// Request is an HTTP request, or a call of a gRPC method.
 type Request struct {
-	// Before are requests or commands that precede this one. Later templates can use the values that they keep.
+	// Before lists up to ten steps that run first, on the same node and within the same timeout.
 	Before []*SequenceStep `yaml:"before,omitempty"`
 
-	// Method is an HTTP method, or a gRPC method such as kv.Store/Get, which has a body in JSON and no path.
-	Method  string   `yaml:"method"`
-	Path    string   `yaml:"path"` // a template of the path, with its query
-	Body    string   `yaml:"body"` // a template of the body
+	// Method is an HTTP method, or a gRPC method such as `kv.Store/Get`, which has a body in JSON and no path.
+	Method string `yaml:"method"`
+	// Path is a template of the path, with its query.
+	Path string `yaml:"path"`
+	// Body is a template of the body.
+	Body string `yaml:"body"`
+	// Answers lists what the answers mean. The first entry that matches decides, and an operation without a match is
+	// indeterminate.
 	Answers []Answer `yaml:"answers"`
-	// Headers are templates. They replace those of the same name that all requests have.
+	// Headers has templates of headers, which replace those of `client.headers` with the same name. An empty one is not
+	// sent.
 	Headers map[string]string `yaml:"headers,omitempty"`
 
 	where      string // the key in the file
@@ -292,27 +314,27 @@ type Request struct {
 	isRepeatable bool
 }
 
-// Answer is a rule for the outcome of a request.
+// Answer says what an answer means. An entry matches if all of its conditions hold.
 type Answer struct {
-	Status int    `yaml:"status"` // the HTTP status of the answer; 0: any
-	Match  string `yaml:"match"`  // a regular expression of the body; empty: any
-	// Code is the status of a gRPC answer, such as OK or NOT_FOUND. The body of an error is its message.
+	// Status is the HTTP status that the answer must have.
+	Status int `yaml:"status"`
+	// Match is a regular expression that must match the body, or the message of a gRPC error.
+	Match string `yaml:"match"`
+	// Code is the gRPC status that the answer must have, such as `OK` or `NOT_FOUND`.
 	Code string `yaml:"code,omitempty"`
-	// If is a template that must return "true". Its data is that of the request's templates, and the answer
-	// as .Answer.
+	// If is a template over `.Answer` that must give `true`.
 	If string `yaml:"if"`
-	// Means is "ok", "not-found" (ok, the key has no value), "refused" (a compare-and-swap that found another
-	// value), "not-leader" (had no effect and never will, but another node can execute it), "fail" (had no
-	// effect and never will) or "unknown" (indeterminate). A [Watch] also has "compacted".
+	// Means is `ok`, `not-found` (the key has no value), `refused` (a condition was false), `not-leader` (no effect, so
+	// another node is asked), `fail` (no effect, ever) or `unknown` (indeterminate). A watch also has `compacted`. If in
+	// doubt, write `unknown`, because a wrong `fail` accuses a correct system.
 	Means string `yaml:"means"`
-	// Leader selects the leader in an answer that means not-leader: a node's name, its address or a URL. The
-	// default is the header Location.
+	// Leader selects the leader's name, address or URL for `not-leader`. The default is the header Location.
 	Leader string `yaml:"leader"`
-	// Value selects the value in the answer to get, and to a refused cas: a path in JSON such as
-	// "kvs.0.value", in which a name can be a template over the operation and "*" stands for each element of an
-	// array, "body" for the whole body, or "$1" for a group of Match. Append "| base64" if the value is encoded.
-	Value    string `yaml:"value"`
-	Revision string `yaml:"revision"` // selects the revision, in the same syntax
+	// Value selects the result, or the value that a refused compare-and-swap has compared.
+	Value string `yaml:"value"`
+	// Revision selects a number that counts the changes to the whole store, such as a log index. A read must return that
+	// of the last change to its key.
+	Revision string `yaml:"revision"`
 
 	status          int // from Status or Code
 	match           *regexp.Regexp
@@ -323,43 +345,49 @@ type Answer struct {
 
 // Stop is how a node is shut down gracefully: by a signal or by a command.
 type Stop struct {
-	// Before are requests or commands that precede it. If one fails, the node gets the signal, or else SIGTERM.
+	// Before lists steps that run first, within 3s in all. If one fails, the node gets the signal, or else SIGTERM.
 	Before []*SequenceStep `yaml:"before,omitempty"`
 
-	Signal  string   `yaml:"signal"`  // TERM, INT, QUIT, HUP, USR1 or USR2
-	Command []string `yaml:"command"` // runs on the node, in its directory; templates as in start
+	// Signal is `TERM`, `INT`, `QUIT`, `HUP`, `USR1` or `USR2`.
+	Signal string `yaml:"signal"`
+	// Command runs on the node instead of a signal.
+	Command []string `yaml:"command"`
 
-	// Within promises that a node exits in this time, such as 10s, unless another fault is active. A node that hangs
-	// is then a violation, instead of a warning.
+	// Within promises that a node exits in this time unless another fault is active. A hang is then a violation, instead
+	// of a warning.
 	Within time.Duration `yaml:"within,omitempty"`
 
 	command []textTemplate
 }
 
-// Status is how a node reports its role and term: to a request, to a command, or to the client program.
+// Status is how a node reports its role and term. A request has a timeout of 0.4s.
 type Status struct {
 	Request `yaml:",inline"`
 	ByGroup `yaml:",inline"`
-	// Port is the name of the port to which the request is sent. Empty: that of the clients.
+	// Port is the name of the port for the request. The default is `client`.
 	Port string `yaml:"port,omitempty"`
-	// runs on the node, in its directory; templates as in start; its output is the answer
+	// Command runs on the node instead of a request, in its directory. The first 32 KiB of its output are the answer.
 	Command []string `yaml:"command"`
-	// Program is true if the client program answers the operation "status".
-	Program bool   `yaml:"program,omitempty"`
-	Match   string `yaml:"match"`  // a regular expression of the answer, for groups in Term
-	Leader  string `yaml:"leader"` // template over the answer; the node leads if the result is "true"
-	Term    string `yaml:"term"`   // selects the term in the answer
-	// Last, Commit and Snapshot select the indexes of the last entry in the log, of the last committed one, and of the
-	// last one that a snapshot covers. They are evidence for the scripts of rules, and the checker statuses judges them.
-	Last     string `yaml:"last,omitempty"`
-	Commit   string `yaml:"commit,omitempty"`
+	// Program is true if the client program performs the call instead.
+	Program bool `yaml:"program,omitempty"`
+	// Match is a regular expression for a status in plain text, whose groups the selectors can use.
+	Match string `yaml:"match"`
+	// Leader is a template over `.Answer` that gives `true` on the leader.
+	Leader string `yaml:"leader"`
+	// Term selects the term.
+	Term string `yaml:"term"`
+	// Last selects the current index of the last entry in the log, whether it is committed or not.
+	Last string `yaml:"last,omitempty"`
+	// Commit selects the current commit index.
+	Commit string `yaml:"commit,omitempty"`
+	// Snapshot selects the last index that the snapshot covers.
 	Snapshot string `yaml:"snapshot,omitempty"`
-	// Members selects the voters of a group, by their names or addresses. Empty: the nodes that report the group.
+	// Members selects the voters of a group, by name or address. The default is the nodes that report the group.
 	Members string `yaml:"members,omitempty"`
-	// AppliedTerm is true if the term is that of the last change that the node applied, which may decrease at
-	// a restart. Otherwise it is the node's current term, which must never decrease.
+	// AppliedTerm is true if the term is that of the last applied entry, which may decrease at a restart. Any other term
+	// must never decrease.
 	AppliedTerm bool `yaml:"applied-term"`
-	// Consistent is true if role and term are from the same time. Two leaders of one term are then a
+	// Consistent is true if the node reads its role and term at the same moment. Two leaders of one term are then a
 	// violation.
 	Consistent bool `yaml:"consistent"`
 
@@ -370,16 +398,18 @@ type Status struct {
 	last, commit, snapshot selector
 }
 
-// State is how a node reports a digest of what it has applied, to compare replicas.
+// State is how a node reports a digest of what it has applied.
 type State struct {
 	Request `yaml:",inline"`
 	ByGroup `yaml:",inline"`
-	// Port is the name of the port to which the request is sent. Empty: that of the clients.
+	// Port is the name of the port for the request. The default is `client`.
 	Port string `yaml:"port,omitempty"`
-	// Program is true if the client program answers the operation "state".
-	Program bool              `yaml:"program,omitempty"`
-	At      string            `yaml:"at"`    // selects the index or revision of the last change
-	Parts   map[string]string `yaml:"parts"` // selectors of digests, by the name of what they cover
+	// Program is true if the client program performs the call instead.
+	Program bool `yaml:"program,omitempty"`
+	// At selects the index or revision of the last change.
+	At string `yaml:"at"`
+	// Parts has selectors of digests, by the name of what they cover.
+	Parts map[string]string `yaml:"parts"`
 
 	call  Call
 	at    selector

@@ -29,11 +29,11 @@ const (
 
 // ByGroup is how a node reports on several Raft groups. The other selectors and templates then apply to each group.
 type ByGroup struct {
-	// PerGroup is true if the request is sent once for each group, whose name is .Group in its templates.
+	// PerGroup is true if the request is sent once for each `.Group`.
 	PerGroup bool `yaml:"per-group,omitempty"`
-	// Each selects an array with an element for each group, or an object whose keys are the names of the groups.
+	// Each selects an array with an element for each Raft group, or an object whose keys are their names.
 	Each string `yaml:"each,omitempty"`
-	// Group selects the name of the group in an element. In a status without Each, each match of Match is an element.
+	// Group selects the name of the group in an element. A status that does not name its group may belong to any of them.
 	Group string `yaml:"group,omitempty"`
 	// Incarnation selects what distinguishes a group from an earlier one with the same name.
 	Incarnation string `yaml:"incarnation,omitempty"`

@@ -12,23 +12,26 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 )
 
-// Watch is the request for the changes of all keys with a prefix. The node may answer with a stream, or when there is a
-// change. The rules of Answers apply to each message. One that means "ok" selects the changes with Value, if it has
-// any, and with Revision the revision up to which all changes have been sent; the default is that of the last change.
-// One that means "compacted" selects the revision with which the request can be repeated.
+// Watch is the request for the changes of all keys with the prefix `.Key`. The answer may be a stream of JSON values or
+// server-sent events, each of up to 1 MiB. For a message that means `ok`, Value selects its changes, and Revision the
+// revision up to which all changes were sent. For `compacted`, Revision selects where a new watch can begin.
 type Watch struct {
 	Request `yaml:",inline"`
-	Change  Change `yaml:"change"`
+	// Change says how each change is read.
+	Change Change `yaml:"change"`
 
 	usesFrom bool // the request names the first revision that it wants, instead of the one before
 }
 
-// Change describes one change in a message of a watch. Its selectors begin at the change.
+// Change is one change in a message of a watch. The selectors begin at the change.
 type Change struct {
-	Key      string `yaml:"key"`
-	Value    string `yaml:"value"`
+	// Key selects the key.
+	Key string `yaml:"key"`
+	// Value selects the new value.
+	Value string `yaml:"value"`
+	// Revision selects the revision of the change.
 	Revision string `yaml:"revision"`
-	// Deleted is a template that gives "true" if the key was deleted. It gets the change as .Change.
+	// Deleted is a template over `.Change` that gives `true` for a deletion.
 	Deleted string `yaml:"deleted,omitempty"`
 
 	key, value, revision selector
