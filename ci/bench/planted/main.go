@@ -13,6 +13,11 @@
 // chosen without running a search. A seeded shuffle split them between public.yaml, which may be studied, and
 // public-set-aside.yaml, which is only for measuring.
 //
+// fixed.yaml, which is also only for measuring, puts back ten bugs that the two libraries have fixed. They were chosen
+// from the commit logs without running a search, as the newest ones that meet three conditions. The mistake can be made
+// again in the release, and is reachable through Capsize's node. It causes a wrong answer, a crash, or an outage of far
+// more than a few election timeouts. No other planted bug, mutant or real bug of this repository has its mechanism.
+//
 // With -bisect it instead hides each bug among 15 harmless commits, searches the last commit with one seed after the
 // other until it finds the bug, and lets checker bisect find the commit:
 //

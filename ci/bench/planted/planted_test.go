@@ -13,7 +13,10 @@ import (
 
 func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
 	testenv.Nightly(t)
-	files := []string{"development.yaml", "set-aside.yaml", "rare.yaml", "public.yaml", "public-set-aside.yaml", "nights.yaml"}
+	files := []string{
+		"development.yaml", "set-aside.yaml", "rare.yaml", "public.yaml", "public-set-aside.yaml", "fixed.yaml",
+		"nights.yaml",
+	}
 	for _, file := range files {
 		bugs, err := readBugs(file)
 		if err != nil || len(bugs) == 0 {
