@@ -102,6 +102,31 @@ type Silence struct {
 	Situation *Situation `json:"situation"`
 	// Operations are the first that were sent after the bound.
 	Operations []histories.Operation `json:"operations"`
+	// Leaderless is set if the quorum has exceeded a limit on its elections instead of the bound.
+	Leaderless *Leaderless `json:"leaderless,omitempty"`
+}
+
+// Leaderless says which limit a quorum without a leader has exceeded.
+type Leaderless struct {
+	// Terms counts the terms in which every member was seen, and none as the leader. It has reached TermLimit. Both are 0
+	// if the quorum began no term.
+	Terms     int `json:"terms,omitempty"`
+	TermLimit int `json:"termLimit,omitempty"`
+	// Limit is the time within which the quorum had to begin a term. It is 0 if the quorum did.
+	Limit time.Duration `json:"limit,omitempty"`
+}
+
+// Describe returns what the quorum has failed to do, and the limit that applied. bound is that of the evidence.
+func (s Silence) Describe(bound time.Duration) (failure, limit string) {
+	switch l := s.Leaderless; {
+	case l != nil && l.Terms > 0:
+		return fmt.Sprintf("%d terms passed without a leader", l.Terms), fmt.Sprintf("%d terms", l.TermLimit)
+	case l != nil:
+		return "neither a leader nor a new term was seen", l.Limit.String()
+	case s.Updates:
+		return "no update succeeded", bound.String()
+	}
+	return "no operation succeeded", bound.String()
 }
 
 // JudgeServing returns the result that the evidence gives for a cluster with a number of nodes.
@@ -110,13 +135,10 @@ func JudgeServing(e *ServingEvidence, nodes int) Result {
 	switch {
 	case len(e.Silent) > 0:
 		s := slices.MaxFunc(e.Silent, func(a, b Silence) int { return int(a.To - a.From - b.To + b.From) })
-		missing := "operation"
-		if s.Updates {
-			missing = "update"
-		}
+		failure, limit := s.Describe(e.Bound)
 		result.Verdict = Invalid
-		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but no %s succeeded for %s (%s to %s); "+
-			"the limit is %s", lists.And(s.Quorum), nodes, missing, Seconds(s.To-s.From), Clock(s.From), Clock(s.To), e.Bound)
+		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but %s for %s (%s to %s); "+
+			"the limit is %s", lists.And(s.Quorum), nodes, failure, Seconds(s.To-s.From), Clock(s.From), Clock(s.To), limit)
 	case e.Judged > 0:
 		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", SecondsAtMost(e.Slowest),
 			e.Bound)

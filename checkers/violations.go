@@ -178,9 +178,13 @@ func (e *ServingEvidence) findings(run *Run) []Finding {
 			missing = "write"
 		}
 		step := fmt.Sprintf("No %s succeeds at %s from %s to %s", missing, lists.And(s.Quorum), Clock(s.From), Clock(s.To))
+		scope := demands.DuringFaults
+		if s.Leaderless != nil {
+			scope |= demands.OfElections
+		}
 		return Finding{
 			Class: ClassLiveness, Nodes: s.Quorum, From: s.From, To: min(s.To, s.From+e.Bound),
-			Text: JudgeServing(&alone, len(run.Nodes)).Summary, Demand: demands.DuringFaults,
+			Text: JudgeServing(&alone, len(run.Nodes)).Summary, Demand: scope,
 			Name: "No service from a quorum", Place: " (" + strings.Join(s.Quorum, " ") + ")", RunKind: "no-service",
 			Seen: s.To, LastStep: step, Stall: stall,
 		}

@@ -199,6 +199,9 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 		plan.SystemFile = ""
 	}
 	from.applySavedRelease(&plan)
+	if from.origin(plankey.ElectionLimit) == byDefault && rundir.IsSavedPlan(from.file) {
+		plan.ElectionLimit = plans.NoLimit // As in [plans.Load], the test keeps the limits with which it was judged.
+	}
 	harness.Relocate(&plan, harness.Directory(filepath.Dir(file)))
 	named := plan.System
 	readyLimit := plan.ReadyLimit

@@ -114,6 +114,7 @@ var flagRows = map[string]flagRow{
 	"check-memory":        {value: "7GiB"},
 	"known":               {value: "shipped"},
 	"serve-within":        {value: "7s"},
+	"election-limit":      {value: "7s"},
 	"nemesis-interval":    {value: "7s"},
 	"ops-per-key":         {value: "77"},
 	"extra-clients":       {value: "true", with: "--concurrency=7"},

@@ -112,6 +112,7 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *rundir.Facts) (o verdi
 	}
 	o.Workload = append(o.Workload, p.lockCheckers()...)
 	o.RecoveryLimit += p.startAllowance()
+	o.QuorumServes.Elections = p.electionLimits()
 	if o.QuorumServes.Bound > 0 {
 		o.QuorumServes.Bound += p.startAllowance()
 	}

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -52,6 +54,25 @@ func (p *resolvedPlan) override(promises rundir.Promises) rundir.Promises {
 		promises.ServeWithin = max(promises.ServeWithin, p.RecoveryLimit)
 	}
 	return promises
+}
+
+// statesServeWithin reports whether the plan or its system file says how long a quorum may take. No limit that Capsize
+// derives may then be stricter.
+func (p *resolvedPlan) statesServeWithin() bool {
+	return p.ServeWithin != "" || p.system.file.ServeWithin != ""
+}
+
+// electionLimits returns the limits of a quorum without a leader, or nil if it has none of its own.
+func (p *resolvedPlan) electionLimits() *service.Elections {
+	if p.ElectionLimit == plans.NoLimit || p.ElectionLimit == "" && p.statesServeWithin() {
+		return nil
+	}
+	limits := &service.Elections{LinkDelay: p.LinkDelay}
+	if p.ElectionLimit != "" {
+		limit, _ := systems.ParseServeWithin(p.ElectionLimit) // Validate has accepted it.
+		limits.Limit = limit + p.startAllowance()
+	}
+	return limits
 }
 
 // fewestManagedVoters is how many voters a system that manages its members is taken to keep, so that it must serve

@@ -63,7 +63,7 @@ var unplayableRules = []string{
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)
-	for _, rule := range slices.Concat(rules.All, rules.Random) {
+	for _, rule := range slices.Concat(rules.All, rules.Random, []rules.Rule{rules.FewFailovers}) {
 		if slices.Contains(unplayableRules, rule.Name) {
 			continue
 		}

@@ -3,9 +3,13 @@ package harness
 import (
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/checkers/service"
+	"github.com/capsize-raft/capsize/internal/plans"
 )
 
 func TestTheTimeLimitOfAQuorumIsThePlansOrTheSystems(t *testing.T) {
@@ -50,6 +54,31 @@ func TestAWrongTimeLimitOfAQuorumIsRejected(t *testing.T) {
 		p.ServeWithin = limit
 		if err := Validate(&p); err == nil || !strings.Contains(err.Error(), "want a duration up to 1h, such as 10s, or none") {
 			t.Errorf("%s: %v", limit, err)
+		}
+	}
+}
+
+func TestOnlyANewPlanWithoutAStatedLimitGetsLimitsOnElections(t *testing.T) {
+	const saved = "# The resolved configuration of a run. To repeat it: checker run\n"
+	for text, want := range map[string]*service.Elections{
+		"link-delay: 4ms":                      {LinkDelay: 4 * time.Millisecond},
+		"serve-within: 1m":                     nil,
+		"serve-within: 1m\nelection-limit: 5s": {Limit: 5 * time.Second},
+		"election-limit: none":                 nil,
+		saved + "nodes: 3":                     nil,
+		saved + `election-limit: ""`:           {},
+		saved + "election-limit: 12s":          {Limit: 12 * time.Second},
+	} {
+		path := filepath.Join(t.TempDir(), "plan.yaml")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		plan, err := plans.Load(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := mustResolve(t, plan).electionLimits(); !reflect.DeepEqual(got, want) {
+			t.Errorf("%q has the limits %+v, want %+v", text, got, want)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (p *resolvedPlan) space() (explore.System, error) {
 		MaxValueSize: p.system.maxValueSize, MaxLinkDelay: maxLinkDelay, Deletes: p.canDelete(), ExtraClients: true,
 		Groups: p.groupsToAimAt, Workloads: []string{p.Workload}, PreloadEntrySize: p.preloadEntrySize(),
 		Survives: p.declaredTraits().Survives, ServeWithin: p.system.promises.ServeWithin,
-		AnyQuorum: p.system.promises.AnyQuorum,
+		AnyQuorum: p.system.promises.AnyQuorum, HasDefaultLimit: p.system.promises.ServeWithin > 0 && !p.statesServeWithin(),
 	}
 	for _, setting := range p.drawnSettings() {
 		switch {

@@ -292,6 +292,11 @@ func validateChecks(p *Plan) error {
 			return invalid("serve-within", p.ServeWithin, err.Error())
 		}
 	}
+	if p.ElectionLimit != "" {
+		if _, err := systems.ParseServeWithin(p.ElectionLimit); err != nil {
+			return invalid("election-limit", p.ElectionLimit, err.Error())
+		}
+	}
 	return validDurations(
 		duration{"recovery-limit", p.RecoveryLimit, time.Hour},
 		duration{"check-timeout", p.CheckTimeout, 24 * time.Hour},

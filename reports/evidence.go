@@ -153,12 +153,16 @@ func servingSection(e *checkers.ServingEvidence) (s Section) {
 		if len(silence.Situation.Faults) > 0 {
 			faults = "Active: " + strings.Join(silence.Situation.Faults, "; ") + "."
 		}
+		limit := duration(e.Bound)
+		if silence.Leaderless != nil {
+			_, limit = silence.Describe(e.Bound)
+		}
 		t := checkers.Table{
 			Title: fmt.Sprintf("%s did not serve from %s to %s", strings.Join(silence.Quorum, " "), clock(silence.From),
 				clock(silence.To)),
 			Text: fmt.Sprintf("At least since %s these nodes were running and connected. %s %s did not succeed; these "+
 				"are the first that were sent after the limit, %s.", clock(silence.Since), faults,
-				plural(silence.Failed, "operation"), duration(e.Bound)),
+				plural(silence.Failed, "operation"), limit),
 			Columns: []string{"node", "operation", "sent", "error"},
 		}
 		for _, op := range silence.Operations {

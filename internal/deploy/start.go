@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
@@ -211,6 +212,9 @@ func (d *Deployment) watchServers(ctx context.Context, node string) {
 
 // watchLoad implements [probe.Hooks].WatchLoad.
 func watchLoad() (end func() (wasOverloaded bool)) {
+	if guest.IsSupervised() {
+		return func() bool { return false } // Virtual time is never late.
+	}
 	stalls := &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}}
 	stop := stalls.Start()
 	wasOverloaded := stalls.Watch()

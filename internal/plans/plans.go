@@ -18,6 +18,9 @@ import (
 // Virtual is the cluster of a plan that runs in virtual time.
 const Virtual = "virtual"
 
+// NoLimit is the value that turns a limit off.
+const NoLimit = "none"
+
 // Plan is the complete configuration of a run. Flags, environment variables and capsize.yaml resolve to
 // it, and a run directory has it as plan.yaml, with the seed. The yaml names are also those of the flags.
 type Plan struct {
@@ -101,7 +104,10 @@ type Plan struct {
 	// ProbeEachNode repeats the write after healing while each node in turn leads or is stopped.
 	ProbeEachNode bool `yaml:"probe-each-node"`
 	// ProbeFaults are the faults with which the healed cluster is searched for latent damage.
-	ProbeFaults  []string      `yaml:"probe-faults,omitempty"`
+	ProbeFaults []string `yaml:"probe-faults,omitempty"`
+	// ElectionLimit is a duration, [NoLimit], or empty if only the terms without a leader are limited.
+	ElectionLimit string `yaml:"election-limit"`
+
 	ServeWithin  string        `yaml:"serve-within"` // a duration, "none", or empty for the system's
 	MinOK        int           `yaml:"min-ok"`
 	LogPattern   string        `yaml:"log-pattern"`

@@ -17,6 +17,10 @@ func Load(path string) (Plan, error) {
 		return Plan{}, fmt.Errorf("read plan: %w", err)
 	}
 	plan := Default()
+	isSaved := rundir.IsSavedPlan(path)
+	if isSaved {
+		plan.ElectionLimit = NoLimit // A plan that lacks the key was judged without such a limit.
+	}
 	if err := yamlfile.DecodeSaved(data, &plan); err != nil {
 		return Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeFor[Plan]()))
 	}
@@ -24,7 +28,7 @@ func Load(path string) (Plan, error) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 		plan.RequireComplete = new(false) // Its release accepted every incomplete check.
 	}
-	if rundir.IsSavedPlan(path) {
+	if isSaved {
 		plan.KeepFormerRelease()
 	}
 	return plan, nil

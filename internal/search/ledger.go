@@ -131,6 +131,9 @@ func (l *ledger) MeanOverhead() time.Duration {
 	return l.overhead / time.Duration(max(1, l.tally.Tests()))
 }
 
+// meanTest returns how long a test has taken on average. The caller must hold the lock.
+func (l *ledger) meanTest() time.Duration { return l.realTime / time.Duration(max(1, l.tally.Tests())) }
+
 // Slowness implements [drawn.Progress]. The caller must hold the lock.
 func (l *ledger) Slowness() float64 {
 	if l.testingTime == 0 {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/diskerrors"
+	"github.com/capsize-raft/capsize/internal/search/sources/failovers"
 	"github.com/capsize-raft/capsize/internal/search/sources/lifecycles"
 )
 
@@ -50,6 +51,8 @@ func (d *driver) phases() []phase {
 	diskErrors := diskerrors.New(d.subject)
 	// These sources follow the tests of both phases.
 	rare := []turn{
+		// This source keeps its own share, because the duration of its tests differs too much between systems.
+		{source: failovers.New(d.subject, d.ledger.meanTest), isDue: always, elections: 2 * cellElections},
 		{source: promised, isDue: afterRounds(func() int { return d.lifecycleDistance(promised.NextPass()) })},
 		{
 			source:    diskErrors,

@@ -48,13 +48,16 @@ func (x *Excuser) lostHost(f *checkers.Finding) string {
 	return ""
 }
 
-// overload covers a timeout that began while the machine was overloaded.
+// overload covers a timeout that began while the machine was overloaded. The load during the whole workload covers only
+// the limits on elections, which are much shorter than the others.
 //
 // A deadlock that began at that time looks the same, so this is only a guess. It covers no crash and no wrong answer.
 func (x *Excuser) overload(f *checkers.Finding) string {
 	for i := range x.Run.History {
 		e := &x.Run.History[i]
-		if e.F == histories.Probed && e.Key == histories.Overloaded && e.Since <= f.From && f.From <= e.Time {
+		isOfDemand := e.F == histories.Probed && e.Key == histories.Overloaded
+		isOfElection := e.F == histories.Overloaded && f.Demand.Has(demands.OfElections)
+		if (isOfDemand || isOfElection) && e.Since <= f.From && f.From <= e.Time {
 			return "the machine was overloaded"
 		}
 	}

@@ -26,6 +26,8 @@ type QuorumServes struct {
 	// Partial is true if the system serves even if other nodes reach a part of the quorum, like a Raft with PreVote and
 	// CheckQuorum.
 	Partial bool
+	// Elections has the limits of a quorum without a leader. If it is nil, only Bound applies.
+	Elections *Elections
 }
 
 // maxSilentOperations is the number of operations that are listed for a silence.
@@ -68,14 +70,19 @@ func (s *QuorumServes) check(run *checkers.Run, copies int, sparse, isOneGroup b
 	sent := *run
 	var hasStarts bool // The clients then leave the cluster alone too, while their programs start.
 	sent.History, hasStarts = withoutUnsent(run.History)
-	follow := func(watch *quorumWatch) *checkers.ServingEvidence {
+	sent.History = duringFaults(sent.History)
+	unusedQuorums := func() *quorums {
 		quorums := newQuorums(&sent, copies, s.Partial)
 		quorums.isOneGroup = isOneGroup
-		return s.watch(&sent, quorums, watch)
+		return quorums
 	}
+	follow := func(watch *quorumWatch) *checkers.ServingEvidence { return s.watch(&sent, unusedQuorums(), watch) }
 	evidence := follow(&quorumWatch{sparse: sparse || hasStarts})
 	if len(evidence.Silent) == 0 && evidence.Longest > s.Bound {
 		evidence.Silent = follow(&quorumWatch{sparse: true, updates: true}).Silent
+	}
+	if s.Elections != nil {
+		evidence.Silent = addSilences(evidence.Silent, s.Elections.leaderless(sent.History, unusedQuorums()))
 	}
 	for i := range evidence.Silent {
 		silence := &evidence.Silent[i]
@@ -94,18 +101,35 @@ func (s *QuorumServes) check(run *checkers.Run, copies int, sparse, isOneGroup b
 	return result
 }
 
-// watch passes the history to a new watch, and returns its evidence.
-func (s *QuorumServes) watch(run *checkers.Run, quorums *quorums, watch *quorumWatch) *checkers.ServingEvidence {
-	watch.evidence = &checkers.ServingEvidence{Bound: s.Bound}
-	losses := checkers.Losses(run.History)
-	var operations histories.Pairing
-	for i := range run.History {
-		e := &run.History[i]
+// duringFaults returns the events before the final reads, and before the harness has lost a host.
+func duringFaults(history []histories.Event) []histories.Event {
+	losses := checkers.Losses(history)
+	for i := range history {
+		e := &history[i]
 		isFinalRead := e.Process >= 0 && e.Final
 		isAfterLoss := len(losses) > 0 && e.Time >= losses[0].Since
 		if isFinalRead || isAfterLoss {
-			break
+			return history[:i]
 		}
+	}
+	return history
+}
+
+// addSilences adds the further silences that overlap none of the known ones, so that an outage is reported once.
+func addSilences(known, further []checkers.Silence) []checkers.Silence {
+	return append(known, slices.DeleteFunc(further, func(one checkers.Silence) bool {
+		return slices.ContainsFunc(known, func(other checkers.Silence) bool {
+			return one.From <= other.To && other.From <= one.To
+		})
+	})...)
+}
+
+// watch passes the history to a new watch, and returns its evidence.
+func (s *QuorumServes) watch(run *checkers.Run, quorums *quorums, watch *quorumWatch) *checkers.ServingEvidence {
+	watch.evidence = &checkers.ServingEvidence{Bound: s.Bound}
+	var operations histories.Pairing
+	for i := range run.History {
+		e := &run.History[i]
 		switch {
 		case e.Process >= 0:
 			if !watch.began {

@@ -169,6 +169,7 @@ func restoreTest(test results.SavedTest, tonight harness.Plan, dir harness.Direc
 // so it must not choose programs or paths.
 func decodeOwnKeys(text string, plan *harness.Plan) error {
 	saved := *plan
+	saved.ElectionLimit = plans.NoLimit // A test that lacks the key was judged without such a limit.
 	if err := yaml.Unmarshal([]byte(text), &saved); err != nil {
 		return err
 	}

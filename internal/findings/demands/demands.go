@@ -56,6 +56,8 @@ const (
 	SendsNoRequest
 	// MetByAnyNode means that one right answer is enough, so the demand fails only if every node was asked.
 	MetByAnyNode
+	// OfElections means that the demand is about the terms of a quorum without a leader, and so has a short limit.
+	OfElections
 )
 
 // Has reports whether the scope has a property.

@@ -207,12 +207,29 @@ func (r *Run) work(ctx, working context.Context) error {
 	if r.cluster.Script() != nil {
 		run = r.playScript
 	}
+	endLoadWatch := r.watchLoad()
 	err := run(ctx, working)
+	endLoadWatch()
 	r.statuses.AwaitOpen(working)
 	if r.Env.ServeWithin > 0 && r.clients.Silence() > r.Env.ServeWithin {
 		r.unasked.ReviewAll(ctx)
 	}
 	return err
+}
+
+// watchLoad returns a function that records whether the machine has been overloaded since this call. The votes of a
+// correct system may then arrive too late, term after term.
+func (r *Run) watchLoad() (end func()) {
+	if r.Env.WatchLoad == nil {
+		return func() {}
+	}
+	since := r.Env.History.Elapsed()
+	wasOverloaded := r.Env.WatchLoad()
+	return func() {
+		if wasOverloaded() {
+			r.Env.Record(histories.Event{F: histories.Overloaded, Since: since})
+		}
+	}
 }
 
 // healAndCheck heals all faults, and goes through the list of checks.

@@ -123,6 +123,9 @@ var (
 	ServeWithin = add("serve-within", CheckGroup, InProgram,
 		"maximum time until an operation succeeds while faults leave a connected quorum; none turns the check off "+
 			"(default: the system's)")
+	ElectionLimit = add("election-limit", CheckGroup, InProgram|Searched,
+		"maximum time in which a connected quorum has no leader and begins no term; none also allows any number of "+
+			"terms without a leader (default: no time, and none if serve-within is set)")
 	MinOK = add("min-ok", CheckGroup, InProgram|Searched,
 		"minimum number of successful operations; with fewer the verdict is unknown")
 	LogPattern = add("log-pattern", CheckGroup, InProgram,

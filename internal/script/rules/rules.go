@@ -115,6 +115,8 @@ var byName = sync.OnceValue(func() map[string]Rule {
 	for _, r := range slices.Concat(All, Random, Conformance, Cells(), DiskErrorScripts(), VariedScripts()) {
 		named[r.Name] = r
 	}
+	named[FewFailovers.Name] = FewFailovers
+	named[ManyFailovers.Name] = ManyFailovers
 	return named
 })
 

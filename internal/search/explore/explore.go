@@ -73,6 +73,8 @@ type System struct {
 	Probes bool
 	// ServeWithin is the time in which a connected quorum must serve. If it is 0, that is not judged.
 	ServeWithin time.Duration
+	// HasDefaultLimit is true if ServeWithin is not the user's, so that the limits of a quorum follow the elections.
+	HasDefaultLimit bool
 	// AnyQuorum is true if a quorum must serve even while other nodes reach a part of it.
 	AnyQuorum bool
 	// Settings has the settings of the system for which each test draws a value.

@@ -1,0 +1,92 @@
+// Package failovers is the source of the tests that go through many elections of a bare majority. A system whose
+// timeouts are not random enough may lose only one such election in twenty, and other tests have too few of them.
+package failovers
+
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+const (
+	// wantedElections find a bug of one election in twenty in 999 of 1,000 searches.
+	wantedElections = 136
+	// Until it has had those, the source may use one part in earlyShare of the budget. It runs one test at a time, so
+	// that is a smaller part of a search with concurrent tests.
+	earlyShare = 3
+	// Afterwards it may use one part in lateShare of the time that has passed.
+	lateShare = 30
+	// firstTestInTests estimates the duration of the first test, in usual tests. It starts many more processes.
+	firstTestInTests = 2
+	// delaysPerElection gives the link delay. With a shorter one, the varying times of fsyncs would soon move equal timers
+	// far enough apart to end the election. With a longer one, the checker would have to allow many more terms.
+	delaysPerElection = 36
+)
+
+// Source proposes one test at a time, while its share of the time allows.
+type Source struct {
+	subject *subject.Subject
+	// usualTest returns how long a test of the search takes.
+	usualTest func() time.Duration
+	// running is the number of cycles in the test that runs, or 0 if none does.
+	running int
+	// cycles counts the cycles of the tests that have ended, and spent is the time that those have taken.
+	cycles int
+	spent  time.Duration
+}
+
+// New returns the source of a calibrated search. usualTest returns how long its tests take.
+func New(s *subject.Subject, usualTest func() time.Duration) *Source {
+	return &Source{subject: s, usualTest: usualTest}
+}
+
+// Next returns the longest test that fits into the share of the source, if the system supports it.
+func (s *Source) Next() (*trial.Test, error) {
+	if s.running > 0 || s.subject.OnlyRules != nil || !s.subject.HasScripts() || s.subject.System.ServeWithin == 0 {
+		return nil, nil
+	}
+	rule, cycles := rules.FewFailovers, 1
+	if s.cycles > 0 && s.fits(rules.CyclesOfManyFailovers) {
+		rule, cycles = rules.ManyFailovers, rules.CyclesOfManyFailovers
+	}
+	if !s.fits(cycles) || !s.subject.SupportOfRule(rule).Works {
+		return nil, nil
+	}
+	t, support := s.subject.ScriptTest(rule, s.subject.NextScriptSeed())
+	if !support.Works {
+		return nil, nil
+	}
+	// The script ends by itself, so the limit only has to leave each cycle the time of a whole script.
+	t.Plan.TimeLimit *= time.Duration(cycles)
+	if !s.subject.Set[plankey.LinkDelay] {
+		delay := max(t.Faults.Script.Election/delaysPerElection, time.Millisecond).Round(time.Millisecond)
+		t.Plan.LinkDelay = min(delay, s.subject.System.MaxLinkDelay)
+	}
+	s.running = cycles
+	return &t, nil
+}
+
+// fits reports whether a test with a number of cycles is likely to end within the share and the budget.
+func (s *Source) fits(cycles int) bool {
+	expected := firstTestInTests * s.usualTest()
+	if s.cycles > 0 {
+		expected = s.spent / time.Duration(s.cycles) * time.Duration(cycles)
+	}
+	share := s.subject.Budget / earlyShare
+	if s.cycles*rules.FailoversPerCycle >= wantedElections {
+		share = time.Since(s.subject.Started) / lateShare
+	}
+	return s.spent+expected <= share && expected <= s.subject.Left()
+}
+
+// Observe adds the time of a test to that of the source.
+func (s *Source) Observe(o *trial.Outcome) sources.Use {
+	s.cycles += s.running
+	s.running = 0
+	s.spent += o.Took
+	return sources.CountIfTested(o)
+}

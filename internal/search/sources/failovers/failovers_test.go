@@ -1,0 +1,61 @@
+package failovers
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// anyPlan is a runner that accepts every test.
+type anyPlan struct{ trial.Runner }
+
+func (anyPlan) Validate(trial.Test) error { return nil }
+
+// sourceOf returns the source of a search of a minute, whose usual tests take a given time.
+func sourceOf(plan plans.Plan, usual time.Duration) *Source {
+	s := subjecttest.Calibrated(anyPlan{}, plan, true /* isDurable */)
+	s.Budget = time.Minute
+	s.System.ServeWithin = 30 * time.Second
+	s.System.MaxLinkDelay = 25 * time.Millisecond
+	return New(s, func() time.Duration { return usual })
+}
+
+func TestTheTestsStayWithinTheirShareOfTheBudget(t *testing.T) {
+	few, many := rules.FewFailovers.Name, rules.ManyFailovers.Name
+	for perCycle, want := range map[time.Duration][]string{
+		time.Second / 2:  {few, many, many, many, many},
+		3 * time.Second:  {few, many, few},
+		30 * time.Second: nil,
+	} {
+		s := sourceOf(plans.Default(), perCycle/firstTestInTests)
+		var got []string
+		for test, _ := s.Next(); test != nil; test, _ = s.Next() {
+			if second, _ := s.Next(); second != nil {
+				t.Fatal("a second test begins while one runs")
+			}
+			got = append(got, test.Rule())
+			o := subjecttest.Ran(t, "")
+			o.Took = perCycle * time.Duration(s.running)
+			s.Observe(o)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("with cycles of %s the tests are %q, want %q", perCycle, got, want)
+		}
+	}
+}
+
+func TestTheLinksHaveAShortDelayUnlessTheUserHasSetOne(t *testing.T) {
+	for given, want := range map[time.Duration]time.Duration{0: 8 * time.Millisecond, 9 * time.Millisecond: 9 * time.Millisecond} {
+		plan := plans.Default()
+		plan.LinkDelay = given
+		test, _ := sourceOf(plan, time.Second).Next()
+		if test == nil || test.Plan.LinkDelay != want {
+			t.Errorf("with --link-delay %s the test is %+v, want a delay of %s", given, test, want)
+		}
+	}
+}
