@@ -22,9 +22,16 @@ const (
 	lateShare = 30
 	// firstTestInTests estimates the duration of the first test, in usual tests. It starts many more processes.
 	firstTestInTests = 2
-	// delaysPerElection gives the link delay. With a shorter one, the varying times of fsyncs would soon move equal timers
-	// far enough apart to end the election. With a longer one, the checker would have to allow many more terms.
-	delaysPerElection = 36
+)
+
+// The links have a delay, because the varying times of fsyncs would otherwise soon move equal timers far enough apart
+// to end the election. But it must be a small part of the range of the timeouts, which is unknown. So it is short until
+// the tests have shown a wide range, in which most elections take a single term.
+const (
+	// These divide the time of an election. With a longer delay, the checker would have to allow many more terms.
+	shortDelaysPerElection, longDelaysPerElection = 130, 36
+	// wideRangeShare is the least share of those elections. It allows for the votes that the script splits on purpose.
+	wideRangeShare = 0.7
 )
 
 // Source proposes one test at a time, while its share of the time allows.
@@ -37,6 +44,8 @@ type Source struct {
 	// cycles counts the cycles of the tests that have ended, and spent is the time that those have taken.
 	cycles int
 	spent  time.Duration
+	// elections counts the leaders that the statuses of those tests have shown, and prompt those of the very next term.
+	elections, prompt int
 }
 
 // New returns the source of a calibrated search. usualTest returns how long its tests take.
@@ -63,11 +72,19 @@ func (s *Source) Next() (*trial.Test, error) {
 	// The script ends by itself, so the limit only has to leave each cycle the time of a whole script.
 	t.Plan.TimeLimit *= time.Duration(cycles)
 	if !s.subject.Set[plankey.LinkDelay] {
-		delay := max(t.Faults.Script.Election/delaysPerElection, time.Millisecond).Round(time.Millisecond)
-		t.Plan.LinkDelay = min(delay, s.subject.System.MaxLinkDelay)
+		t.Plan.LinkDelay = s.linkDelay(t.Faults.Script.Election)
 	}
 	s.running = cycles
 	return &t, nil
+}
+
+// linkDelay returns the delay for a test in which an election takes a given time.
+func (s *Source) linkDelay(election time.Duration) time.Duration {
+	delay := election / shortDelaysPerElection
+	if s.elections > 0 && float64(s.prompt) >= wideRangeShare*float64(s.elections) {
+		delay = election / longDelaysPerElection
+	}
+	return min(max(delay.Round(time.Millisecond), time.Millisecond), s.subject.System.MaxLinkDelay)
 }
 
 // fits reports whether a test with a number of cycles is likely to end within the share and the budget.
@@ -83,10 +100,24 @@ func (s *Source) fits(cycles int) bool {
 	return s.spent+expected <= share && expected <= s.subject.Left()
 }
 
-// Observe adds the time of a test to that of the source.
+// Observe adds the time and the elections of a test to those of the source.
 func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	s.cycles += s.running
 	s.running = 0
 	s.spent += o.Took
+	var led uint64
+	for i := range o.Run.History {
+		status := o.Run.History[i].Status
+		if status == nil || status.Role != "leader" || status.Term <= led {
+			continue
+		}
+		if led > 0 {
+			s.elections++
+			if status.Term == led+1 {
+				s.prompt++
+			}
+		}
+		led = status.Term
+	}
 	return sources.CountIfTested(o)
 }

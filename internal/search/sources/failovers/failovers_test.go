@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
@@ -50,12 +51,30 @@ func TestTheTestsStayWithinTheirShareOfTheBudget(t *testing.T) {
 }
 
 func TestTheLinksHaveAShortDelayUnlessTheUserHasSetOne(t *testing.T) {
-	for given, want := range map[time.Duration]time.Duration{0: 8 * time.Millisecond, 9 * time.Millisecond: 9 * time.Millisecond} {
+	for given, want := range map[time.Duration]time.Duration{0: 2 * time.Millisecond, 9 * time.Millisecond: 9 * time.Millisecond} {
 		plan := plans.Default()
 		plan.LinkDelay = given
 		test, _ := sourceOf(plan, time.Second).Next()
 		if test == nil || test.Plan.LinkDelay != want {
 			t.Errorf("with --link-delay %s the test is %+v, want a delay of %s", given, test, want)
+		}
+	}
+}
+
+func TestTheDelayGrowsOnlyIfMostElectionsTakeOneTerm(t *testing.T) {
+	for want, led := range map[time.Duration][]uint64{
+		8 * time.Millisecond: {1, 2, 4, 5, 6, 7, 8, 9, 10},
+		2 * time.Millisecond: {1, 2, 5, 7, 8, 11, 12, 14, 15},
+	} {
+		s := sourceOf(plans.Default(), time.Second)
+		_, _ = s.Next()
+		o := subjecttest.Ran(t, "")
+		for _, term := range led {
+			o.Run.History = append(o.Run.History, histories.Event{Status: &histories.Status{Role: "leader", Term: term}})
+		}
+		s.Observe(o)
+		if test, _ := s.Next(); test.Plan.LinkDelay != want {
+			t.Errorf("after leaders in the terms %v the delay is %s, want %s", led, test.Plan.LinkDelay, want)
 		}
 	}
 }
