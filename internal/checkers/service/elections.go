@@ -46,13 +46,12 @@ const (
 // some nodes are not eligible, that margin is two delays: each of their terms may restart all timers, as it does in
 // etcd-raft, and their own timers then start one delay earlier. If the margin is the share c of the range from which m
 // nodes draw their timeouts, one timeout is that much shorter than the others with the probability (1-c)^m. So each
-// term has a leader with at least the probability
+// term has a leader with at least the probability p = eligible/m * (1-c)^m, and k terms in a row have none with at most
+// (1-p)^k.
 //
-//	p = eligible/m * (1-c)^m
-//
-// and k terms in a row have none with at most (1-p)^k. The limit is the least k that makes this chancePerElection. For
-// c = leastCollision it is 48 terms for two of three nodes, and 99 for three of five. A longer delay raises it, and one
-// whose margin fills the narrowest range explains any number of terms.
+// The limit is the least k that makes this chancePerElection. For c = leastCollision it is 48 terms for two of three
+// nodes, and 99 for three of five. A longer delay raises it, and one whose margin fills the narrowest range explains
+// any number of terms.
 func termLimit(running, eligible int, delay, term time.Duration) int {
 	const unlimited = math.MaxInt32
 	margin := delay

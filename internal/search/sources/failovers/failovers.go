@@ -30,8 +30,11 @@ const (
 const (
 	// These divide the time of an election. With a longer delay, the checker would have to allow many more terms.
 	shortDelaysPerElection, longDelaysPerElection = 130, 36
-	// wideRangeShare is the least share of those elections. It allows for the votes that the script splits on purpose.
-	wideRangeShare = 0.7
+	// wideRangeShare is the least share of those elections. The script splits one vote in eight on purpose, and a second
+	// split vote in the first test keeps the delay short.
+	wideRangeShare = 0.76
+	// shortTests is the number of tests with few elections at the start, so that each delay is tried briefly first.
+	shortTests = 2
 )
 
 // Source proposes one test at a time, while its share of the time allows.
@@ -59,7 +62,7 @@ func (s *Source) Next() (*trial.Test, error) {
 		return nil, nil
 	}
 	rule, cycles := rules.FewFailovers, 1
-	if s.cycles > 0 && s.fits(rules.CyclesOfManyFailovers) {
+	if s.cycles >= shortTests && s.fits(rules.CyclesOfManyFailovers) {
 		rule, cycles = rules.ManyFailovers, rules.CyclesOfManyFailovers
 	}
 	if !s.fits(cycles) || !s.subject.SupportOfRule(rule).Works {

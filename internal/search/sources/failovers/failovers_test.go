@@ -29,8 +29,8 @@ func sourceOf(plan plans.Plan, usual time.Duration) *Source {
 func TestTheTestsStayWithinTheirShareOfTheBudget(t *testing.T) {
 	few, many := rules.FewFailovers.Name, rules.ManyFailovers.Name
 	for perCycle, want := range map[time.Duration][]string{
-		time.Second / 2:  {few, many, many, many, many},
-		3 * time.Second:  {few, many, few},
+		time.Second / 2:  {few, few, many, many, many, many},
+		3 * time.Second:  {few, few, many},
 		30 * time.Second: nil,
 	} {
 		s := sourceOf(plans.Default(), perCycle/firstTestInTests)
