@@ -94,7 +94,11 @@ func (failDisk) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error)
 			i.processes.AdoptExit(ctx, node, p.ID) // A watchdog may have ended the process at the end of a stall.
 			return line, nil
 		}
-		recovery, err := i.processes.AwaitExitOrServing(ctx, node, p.ID)
+		restart := p.Params[faultspec.Restart]
+		if i.diskErrorsNeedRestart {
+			restart = faultspec.RestartAlways
+		}
+		recovery, err := i.processes.Recover(ctx, node, p.ID, restart)
 		return line + "; its process " + recovery.String(), err
 	})
 	if err != nil {

@@ -47,6 +47,8 @@ type Injector struct {
 	procedures map[string]schedule.Procedure // by the names of their faults
 	readyLimit time.Duration
 	writeSize  int64
+
+	diskErrorsNeedRestart bool
 }
 
 func newInjector(c Config, active func() []Planned) *Injector {
@@ -54,6 +56,7 @@ func newInjector(c Config, active func() []Planned) *Injector {
 		controller: c.Controller, specs: c.Processes, network: network.New(c.Controller, c.Nodes),
 		active: active, clock: c.Clock, readyLimit: c.ReadyLimit, releases: c.Releases,
 		failpoints: c.Failpoints, writeSize: c.WriteSize, process: c.Process,
+		diskErrorsNeedRestart: c.DiskErrorsNeedRestart,
 	}
 	i.processes = processes.New(processes.Config{
 		Controller: c.Controller, Nodes: c.Nodes, Processes: c.Processes, Ready: c.Ready, ReadyLimit: c.ReadyLimit,

@@ -64,6 +64,8 @@ type Config struct {
 	// [schedule.StartSteps], because no node has to serve then.
 	Ready      func(ctx context.Context, node string) error
 	ReadyLimit time.Duration // for a restarted node to serve again; 0 means 20 s
+	// DiskErrorsNeedRestart is true if healing must restart every process that has met a disk error.
+	DiskErrorsNeedRestart bool
 	// CatchUp returns when every node has applied what any node has applied by now, or when ctx ends. It may be nil.
 	CatchUp func(ctx context.Context)
 	// Members changes the members of the cluster; nil if the system has no interface for that.

@@ -273,7 +273,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		WriteSize: phases.WriteSize(d.plan.Clients, int64(d.plan.Given.ValueSize)),
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Starter.Serves), ReadyLimit: d.plan.ReadyLimit,
-		CatchUp: d.Phases.Env.Progress.CatchUp,
+		CatchUp: d.Phases.Env.Progress.CatchUp, DiskErrorsNeedRestart: d.Phases.Env.Traits.DiskErrorsNeedRestart,
 		Members: d.members(), Maintenance: d.Phases.Env.Maintenance(), Releases: d.releases.forNemesis(),
 		Failpoints: d.failpoints(), Emergencies: d.Phases.Emergency.Procedures, HasKnownExit: d.hasKnownExit(),
 		AdminTimeout: d.Can.AdminTimeout, Procedures: d.Phases.Procedures(d.deposit),

@@ -20,3 +20,7 @@ const Rejoin, RejoinRequired = "rejoin", "required"
 
 // MustRejoin reports whether the parameters of a step require the node to rejoin after it has lost its data.
 func MustRejoin(params map[string]string) bool { return params[Rejoin] == RejoinRequired }
+
+// Restart names a parameter of the steps that let a disk fail. With RestartExited, healing restarts only a process that
+// has exited, and with RestartAlways it restarts every process that has met an error.
+const Restart, RestartExited, RestartAlways = "restart", "exited", "always"

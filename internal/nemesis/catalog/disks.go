@@ -84,6 +84,13 @@ var diskParams = []schedule.Param{
 		Meaning: "how long the process may take to be affected; after that, without another active fault, this one did " +
 			"not take effect",
 	},
+	{
+		Name: faultspec.Restart, Default: "stuck",
+		Allowed: []string{"stuck", faultspec.RestartExited, faultspec.RestartAlways},
+		Meaning: "which processes healing restarts after an error. exited: only one that has exited, so any other must " +
+			"rejoin by itself; stuck: also one that does not answer, and every Go program in virtual time; always: every " +
+			"one. `disk-errors-need-restart` in a system file turns each value into always",
+	},
 }
 
 func (FailDisk) About() About {
@@ -116,14 +123,16 @@ func (FailDisk) About() About {
 			}
 		},
 		Cards: []schedule.StepTemplate{
-			template(Leader, KindOf(diskError), 1, 3),
+			// After a failed fsync a node may refuse to go on, but not after a failed write.
+			template(Leader, KindAnd(diskError, faultspec.Restart, faultspec.RestartAlways), 1, 3),
 			template(Leader, KindAnd(slowDisk, "delay", "30ms"), 2, 1),
-			template(Minority, KindOf(diskFull), 3, 3),
+			template(Minority, KindAnd(diskFull, faultspec.Restart, faultspec.RestartExited), 3, 3),
 			template(Leader, KindOf(tornWrite), 3, 3),
 			template(One, KindAnd(shortWrite, "share", "0.2"), 3, 3),
 			template(Leader, KindOf(stallDisk), 3, 3),
 			template(All, KindAnd(slowDisk, "delay", "5ms"), 3, 1),
-			template(Minority, KindAnd(diskError, onOperation, faultspec.OnWrite), 3, 3),
+			template(Minority, KindAnd(diskError, onOperation, faultspec.OnWrite, faultspec.Restart, faultspec.RestartExited),
+				3, 3),
 		},
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
@@ -268,6 +269,28 @@ func TestHealingLeavesAProcessThatServes(t *testing.T) {
 			succeeds(t)(p.Restore(t.Context(), node, 1))
 			if s := h.now(); !s.runs || s.hangs || s.dying || (s.starts == 0) != (c.want == Serving) {
 				t.Errorf("%s: %+v", name, s)
+			}
+		})
+	}
+}
+
+func TestAStepDecidesWhichProcessesHealingRestarts(t *testing.T) {
+	for name, c := range map[string]struct {
+		restart  string
+		change   func(*state)
+		restarts bool
+	}{
+		"it hangs, but must rejoin by itself": {faultspec.RestartExited, func(s *state) { s.hangs = true }, false},
+		"it has exited":                       {faultspec.RestartExited, func(s *state) { s.runs = false }, true},
+		"it has begun to crash":               {faultspec.RestartExited, func(s *state) { s.dying = true }, true},
+		"it serves, but needs a restart":      {faultspec.RestartAlways, func(*state) {}, true},
+	} {
+		withProcesses(t, func(t *testing.T, p *Processes, h *fakeHost) {
+			h.change(c.change)
+			recovery, err := p.Recover(t.Context(), node, 1, c.restart)
+			succeeds(t)(p.Restore(t.Context(), node, 1))
+			if s := h.now(); err != nil || !s.runs || (s.starts > 0) != c.restarts {
+				t.Errorf("%s: the process %s (%v), and is now %+v", name, recovery, err, s)
 			}
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
@@ -99,7 +100,7 @@ func (p *Processes) AdoptExit(ctx context.Context, node string, step int) bool {
 // Recovery is what became of a process after a fault was healed.
 type Recovery struct {
 	State   RecoveryState
-	Timeout time.Duration // for KilledUnresponsive: how long the process had to serve
+	Timeout time.Duration // for KilledUnresponsive and Unresponsive: how long the process had to serve
 }
 
 // RecoveryState is the state in which [Processes.AwaitExitOrServing] leaves a process.
@@ -111,6 +112,8 @@ const (
 	Exited                           // because of this step or another one
 	KilledUnresponsive               // it did not serve in time
 	KilledCrashing                   // it served, but its log showed the beginning of a crash
+	Unresponsive                     // it did not serve in time, and was left running
+	KilledAsAsked                    // it was killed whether or not it served
 )
 
 // String returns a predicate whose subject is the process, such as "has exited".
@@ -124,6 +127,10 @@ func (r Recovery) String() string {
 		return fmt.Sprintf("did not serve for another %s, and was killed", r.Timeout.Round(time.Second))
 	case KilledCrashing:
 		return "had begun to crash, and was killed"
+	case Unresponsive:
+		return fmt.Sprintf("did not serve for another %s, and keeps running", r.Timeout.Round(time.Second))
+	case KilledAsAsked:
+		return "was killed, so that it restarts"
 	}
 	return "is in an unknown state"
 }
@@ -131,6 +138,12 @@ func (r Recovery) String() string {
 // AwaitExitOrServing is called after healing a fault under which a correct process may exit. It waits until the process
 // has exited or serves, and kills a process that does neither. [Processes.Restore] restarts it if necessary.
 func (p *Processes) AwaitExitOrServing(ctx context.Context, node string, step int) (Recovery, error) {
+	return p.Recover(ctx, node, step, "")
+}
+
+// Recover is like [Processes.AwaitExitOrServing], but restart is a value of the parameter [faultspec.Restart], which
+// says whether a process that has not exited is killed.
+func (p *Processes) Recover(ctx context.Context, node string, step int, restart string) (Recovery, error) {
 	for end := time.Now().Add(exitTime); time.Now().Before(end) && wait.Sleep(ctx, exitPoll); {
 		if p.AdoptExit(ctx, node, step) {
 			break
@@ -139,13 +152,17 @@ func (p *Processes) AwaitExitOrServing(ctx context.Context, node string, step in
 	if p.DownBy(node) != 0 {
 		return Recovery{State: Exited}, nil
 	}
+	if restart == faultspec.RestartAlways {
+		return p.killAsAsked(ctx, node, step)
+	}
 	timeout := p.timeToServe(node)
 	failed := p.servesSoon(ctx, node, step, timeout)
 	if failed != nil && p.awaitResumed(ctx, node) {
 		failed = p.servesSoon(ctx, node, step, recoveryTime)
 	}
 	killed := Recovery{State: KilledUnresponsive, Timeout: timeout}
-	if failed == nil && p.isDying(ctx, node) { // an exit after the step would count against the system
+	leavesRunning := restart == faultspec.RestartExited
+	if (failed == nil || leavesRunning) && p.isDying(ctx, node) { // an exit after the step would count against the system
 		failed, killed = errors.New("it has begun to crash"), Recovery{State: KilledCrashing}
 	}
 	switch {
@@ -153,11 +170,25 @@ func (p *Processes) AwaitExitOrServing(ctx context.Context, node string, step in
 		return Recovery{State: Exited}, nil
 	case failed == nil:
 		return Recovery{State: Serving}, nil
+	case leavesRunning && killed.State == KilledUnresponsive:
+		return Recovery{State: Unresponsive, Timeout: timeout}, nil
 	}
 	if _, err := p.EndTogether(ctx, node, step, "kill"); err != nil {
 		return Recovery{}, fmt.Errorf("%s does not serve (%w), and cannot be restarted: %w", node, failed, err)
 	}
 	return killed, nil
+}
+
+// killAsAsked kills a process as an operator would, as soon as no other step pauses it.
+func (p *Processes) killAsAsked(ctx context.Context, node string, step int) (Recovery, error) {
+	p.awaitResumed(ctx, node)
+	if p.AdoptExit(ctx, node, step) || p.DownBy(node) != 0 {
+		return Recovery{State: Exited}, nil
+	}
+	if _, err := p.EndTogether(ctx, node, step, "kill"); err != nil && !p.AdoptExit(ctx, node, step) {
+		return Recovery{}, fmt.Errorf("%s cannot be restarted: %w", node, err)
+	}
+	return Recovery{State: KilledAsAsked}, nil
 }
 
 // isDying reports whether a node's process has begun to crash, as far as its log can be read.

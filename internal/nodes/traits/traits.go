@@ -28,6 +28,9 @@ type Declared struct {
 	// RemovesDuplicates is true if the server applies each request ID once, and answers a duplicate with the first
 	// result. Clients then repeat an indeterminate change that sends `.Request`.
 	RemovesDuplicates bool `yaml:"removes-duplicates,omitempty"`
+	// DiskErrorsNeedRestart is true if a node that has met a full disk or a failed write may refuse to go on until an
+	// operator restarts it. Healing then restarts it. Without the key, such a node must exit or rejoin by itself.
+	DiskErrorsNeedRestart bool `yaml:"disk-errors-need-restart,omitempty"`
 	// LocalFields lists the fields of a state machine's results and snapshots that may differ between the nodes, such as
 	// `stats.*.hits`.
 	LocalFields []string `yaml:"local-fields,omitempty"`

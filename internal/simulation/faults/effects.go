@@ -20,6 +20,8 @@ import (
 const (
 	// refusalTime is how long healing waits for a process to exit over damaged files, before it lets it keep them.
 	refusalTime = 2 * time.Second
+	// exitTime is how long healing waits for a process to exit after a disk error, before it leaves it running.
+	exitTime = 500 * time.Millisecond
 	// clientLead is the time for released requests to reach their node before the held messages do.
 	clientLead = 10 * time.Millisecond
 )
@@ -213,6 +215,21 @@ func (n *Nemesis) healPartition(s *step) {
 	n.healAtOnce(s)
 }
 
+// healDisk gives a process that is to keep running the time to exit, because a later exit would count against it.
+func (n *Nemesis) healDisk(s *step) {
+	if n.cluster.Runs != nil && n.cluster.Affected != nil && n.leavesRunning(s) {
+		s.mayExit = n.affected(s) // The cluster forgets them together with the rules.
+		s.Next = n.now + exitTime
+		return
+	}
+	n.healAtOnce(s)
+}
+
+// leavesRunning reports whether a process that survives the disk errors of a step must go on without a restart.
+func (n *Nemesis) leavesRunning(s *step) bool {
+	return s.Planned.Params.Is(faultspec.Restart, faultspec.RestartExited) && !n.cluster.DiskErrorsNeedRestart
+}
+
 // healHold only sets the time for [Nemesis.continueHealing], because the messages are held for a little longer.
 func (n *Nemesis) healHold(s *step) { s.Next = n.now + s.Planned.Params.Duration("after") }
 
@@ -223,6 +240,9 @@ func (n *Nemesis) continueHealing(s *step) {
 		n.healProcedure(s)
 	case damageOf(s.Planned) != "":
 		n.restoreFiles(s)
+	case n.leavesRunning(s):
+		n.restarts = append(n.restarts, slices.DeleteFunc(s.mayExit, n.cluster.Runs)...)
+		n.healed(s, nil)
 	case n.now-s.Since < s.Planned.Params.Duration("after")+clientLead: // a hold has released only its clients
 		s.Next = n.now + clientLead
 	default:
@@ -231,14 +251,14 @@ func (n *Nemesis) continueHealing(s *step) {
 }
 
 // restartAffected restarts the processes that a failing disk has met. A correct one may have exited, or may refuse to
-// write until it is restarted. After a stall it restarts only a process that has ended, as it does if it has a
-// watchdog.
+// write until it is restarted. After a stall, which a watchdog may end, and after a step that leaves its processes
+// running, it restarts only a process that has ended.
 func (n *Nemesis) restartAffected(s *step) {
 	if n.cluster.Runs == nil || n.cluster.Affected == nil {
 		return
 	}
 	for _, node := range n.affected(s) {
-		if s.Planned.MayEnd() || !n.cluster.Runs(node) {
+		if s.Planned.MayEnd() && !n.leavesRunning(s) || !n.cluster.Runs(node) {
 			n.restarts = append(n.restarts, node)
 		}
 	}

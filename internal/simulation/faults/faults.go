@@ -57,6 +57,8 @@ type Cluster struct {
 	Disk func(node string, rules []faultspec.Rule)
 	// Affected reports whether a rule that Disk has set has affected an operation. Nil: the rules take effect at once.
 	Affected func(node string, rule faultspec.Rule) bool
+	// DiskErrorsNeedRestart is true if healing must restart every process that has met a disk error.
+	DiskErrorsNeedRestart bool
 	// Storage returns where a node has written.
 	Storage func(node string) histories.Storage
 	// Runs reports whether a node has a process. If it is set, the nemesis restarts the processes that may have exited
@@ -137,6 +139,8 @@ type step struct {
 	// losesData is for the next event of a step that damages files; see [histories.Fault].
 	losesData bool
 	running   *running // nil unless the step has a procedure, and has begun
+	// mayExit has the nodes that have met a disk error, while healing waits to see whether they exit.
+	mayExit []string
 }
 
 func (n *Nemesis) add(given schedule.Step) *step {

@@ -62,7 +62,9 @@ func (s *step) implementation() implementation {
 			injecting: stallAtKillPoint, active: killAtKillPoint, diskRules: killPoints, await: (*Nemesis).awaitKillPoints,
 		}
 	case "disk":
-		return implementation{injecting: disturbDisks, active: disturbDisks, await: (*Nemesis).awaitDiskOperations}
+		return implementation{
+			injecting: disturbDisks, active: disturbDisks, await: (*Nemesis).awaitDiskOperations, heal: (*Nemesis).healDisk,
+		}
 	case "cpu":
 		return implementation{active: slowProcesses}
 	case "clock":

@@ -23,6 +23,8 @@ type programs struct {
 	refuses  bool                     // a process exits over damaged files
 	damaged  map[string]bool
 	held     int
+
+	needsRestart bool // the system declares that after a disk error
 }
 
 func newPrograms(t rapid.TB) *programs {
@@ -40,7 +42,12 @@ func (p *programs) cluster() Cluster {
 	c := p.fake.cluster()
 	start := c.Start
 	c.Runs = p.runs
-	c.Affected = func(string, faultspec.Rule) bool { return !p.idle }
+	c.DiskErrorsNeedRestart = p.needsRestart
+	c.Affected = func(node string, _ faultspec.Rule) bool {
+		// Like the simulated kernel, the fake forgets the effects of the rules that were removed.
+		rules, hadRules := p.rules[node]
+		return !p.idle && (rules > 0 || !hadRules)
+	}
 	c.Cores = func(node string, cores float64) { p.say("cores %s %v", node, cores) }
 	c.Delay = func(node string, longest time.Duration) { p.say("delay %s %s", node, longest) }
 	c.Readdress = func(node string) { p.say("readdress %s", node) }
@@ -91,6 +98,19 @@ func TestFaultsThatWaitForTheProcess(t *testing.T) {
 		},
 		"a failing disk": {
 			"disk", nil, nil, []string{"1s disk n1 1", "2s disk n1 0", "2s kill n1 ", "2s start n1"}, histories.Healed,
+		},
+		"a process that is to survive a full disk": {
+			"disk", schedule.Params{"kind": "full", "restart": "exited"}, nil,
+			[]string{"1s disk n1 2", "2s disk n1 0"}, histories.Healed,
+		},
+		"a process that exits just after a full disk": {
+			"disk", schedule.Params{"kind": "full", "restart": "exited"},
+			func(p *programs) { p.exitsAt["n1"] = 2100 * time.Millisecond },
+			[]string{"1s disk n1 2", "2s disk n1 0", "2.5s start n1"}, histories.Healed,
+		},
+		"a process that needs a restart after a full disk": {
+			"disk", schedule.Params{"kind": "full", "restart": "exited"}, func(p *programs) { p.needsRestart = true },
+			[]string{"1s disk n1 2", "2s disk n1 0", "2s kill n1 ", "2s start n1"}, histories.Healed,
 		},
 		"a slow disk": {"disk", schedule.Params{"kind": "slow"}, nil, []string{"1s disk n1 1", "2s disk n1 0"}, histories.Healed},
 		"a watchdog that ends its process during a stall": {

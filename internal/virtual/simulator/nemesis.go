@@ -45,7 +45,7 @@ func (t *test) forFaults() faults.Cluster {
 		HideNames: t.network.HideNames, StopsWithin: t.hosts.nodes[t.Nodes[0]].process.Stop.Within,
 		DumpIfAsked: func(node string) bool { return t.hosts.nodes[node].dumpIfAsked() },
 		WriteSize:   phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold,
-		Readdress: t.network.Readdress,
+		Readdress: t.network.Readdress, DiskErrorsNeedRestart: t.Traits.DiskErrorsNeedRestart,
 	}
 	if t.described.Data != "" {
 		cluster.Storage = func(node string) histories.Storage { return host(node).Storage() }
