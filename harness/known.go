@@ -252,7 +252,8 @@ func (p *resolvedPlan) kindsOfKnown() []string {
 
 // rulesOfKnown returns what a known finding may have as its rule.
 func rulesOfKnown() []string {
-	all := slices.Concat(rules.All, rules.Cells(), rules.DiskErrorScripts(), rules.VariedScripts())
+	all := slices.Concat(rules.All, rules.Cells(), rules.DiskErrorScripts(), rules.ExaminationScripts(),
+		rules.VariedScripts())
 	return lists.Map(all, func(rule rules.Rule) string { return rule.Name })
 }
 

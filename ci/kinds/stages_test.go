@@ -138,6 +138,20 @@ func TestOverlappingChangesDoNotAccuseTheReferenceNode(t *testing.T) {
 	}
 }
 
+// The nightly search for false alarms plays all examinations.
+func TestAnExaminedNodeLeadsAndTheReferenceNodeIsNotAccused(t *testing.T) {
+	testenv.Slow(t)
+	t.Cleanup(virtual.EndSimulators)
+	for name, options := range map[string][]string{
+		"examine.install-snapshot.restart": {"transfers"}, "examine.truncate": nil, "examine.append.full-disk": {"transfers"},
+	} {
+		rule, _ := rules.Named(name)
+		if reach := playScript(t, "../../docs/examples/raftnode.yaml", rule, options, 0); len(reach.Evidence) == 0 {
+			t.Errorf("%s was not confirmed: %+v", name, reach)
+		}
+	}
+}
+
 func TestASingleDiskErrorIsConfirmedOnlyIfItOccursAndDoesNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
 	t.Cleanup(virtual.EndSimulators)

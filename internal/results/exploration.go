@@ -54,6 +54,8 @@ type Exploration struct {
 	// DiskErrors has the results of the scripts in which a single operation of a disk fails. The stage of an entry is
 	// the kind of that operation.
 	DiskErrors Stages `json:"diskErrors,omitempty"`
+	// Examinations has the results of the scripts that examine a node right after a procedure or a disk error.
+	Examinations Stages `json:"examinations,omitempty"`
 
 	Calibration *Calibration `json:"calibration,omitempty"` // nil: the search ended before that
 	Failures    []Failure    `json:"failures,omitempty"`

@@ -6,6 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/diskerrors"
+	"github.com/capsize-raft/capsize/internal/search/sources/examinations"
 	"github.com/capsize-raft/capsize/internal/search/sources/failovers"
 	"github.com/capsize-raft/capsize/internal/search/sources/lifecycles"
 )
@@ -45,12 +46,18 @@ const (
 	cellElections = 12
 )
 
+// roundsPerExamination is the number of rounds between two examinations that are not urgent. A lower value completes
+// their first pass sooner, but leaves less time to the other sources.
+const roundsPerExamination = 3
+
 // phases is the table of the sources of a calibrated search, with their order and their shares.
 func (d *driver) phases() []phase {
 	promised := lifecycles.New(d.subject)
 	diskErrors := diskerrors.New(d.subject)
+	examined := examinations.New(d.subject)
 	// These sources follow the tests of both phases.
 	rare := []turn{
+		{source: examined, isDue: oneIn(roundsPerExamination), elections: cellElections},
 		// This source keeps its own share, because the duration of its tests differs too much between systems.
 		{source: failovers.New(d.subject, d.ledger.meanTest), isDue: always, elections: 2 * cellElections},
 		{source: promised, isDue: afterRounds(func() int { return d.lifecycleDistance(promised.NextPass()) })},
@@ -63,8 +70,10 @@ func (d *driver) phases() []phase {
 
 	// The rules come first, because each reaches a situation that drawn tests seldom meet.
 	withRules := d.rulesAlone()
-	// The rules may take the whole budget, so some drawn tests and the cells with public bugs begin between them.
-	withRules.extra = slices.Concat([]turn{
+	// The rules may take the whole budget, so the urgent examinations, some drawn tests and the cells with public bugs
+	// begin between them.
+	urgent := turn{source: examined, isDue: func(int, int) bool { return examined.IsUrgent() }, elections: cellElections}
+	withRules.extra = slices.Concat(slices.Repeat([]turn{urgent}, d.subject.Timing.UrgentExaminations), []turn{
 		{source: d.drawn, isDue: d.isDrawnTestDue, elections: ruleElections},
 		{source: d.cells, isDue: d.isCellDue, elections: cellElections},
 	}, rare)

@@ -115,6 +115,7 @@ func addExploration(all, one *results.Exploration) {
 	all.Calibration = cmp.Or(all.Calibration, one.Calibration)
 	all.Stages = all.Stages.Merge(one.Stages)
 	all.DiskErrors = all.DiskErrors.Merge(one.DiskErrors)
+	all.Examinations = all.Examinations.Merge(one.Examinations)
 	all.Notes = lists.Union(all.Notes, one.Notes)
 	all.Warnings = lists.Union(all.Warnings, one.Warnings)
 	all.Advice = lists.Union(all.Advice, one.Advice)

@@ -291,6 +291,15 @@ var catalog = []Demand{
 		Unmet:   "a key accepts no write after healing",
 		Excuses: NeedsEveryNode,
 	},
+	// internal/run/checks/untouched
+	{
+		Key:     "new-leader-commits",
+		Checker: Progress,
+		Class:   Liveness,
+		Met:     "NODE committed a write as the new leader",
+		Unmet:   "the node NODE wins elections but commits nothing",
+		Excuses: NeedsEveryNode | MayCut | ChoosesNodes,
+	},
 	// internal/run/checks/writes
 	{
 		Key:     "write-stopped",

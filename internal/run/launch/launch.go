@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -61,6 +62,8 @@ type Starter struct {
 	lastErrors sync.Map
 	// reached holds the nodes to which a request could be sent.
 	reached sync.Map
+	// holdsProbes is true while [Starter.Serves] is to wait before its first request.
+	holdsProbes atomic.Bool
 }
 
 // New returns a starter with the limit of the plan.
@@ -188,6 +191,8 @@ const (
 // Serves waits until a node has served a write and a read. An open port, or a health page that returns OK, does not
 // prove that. A follower may refuse requests while another node serves them. Serves is safe for concurrent use.
 func (s *Starter) Serves(ctx context.Context, node string) error {
+	// The node starts meanwhile, so half of its time is still enough for the requests.
+	s.WaitUntil(ctx, s.ReadyLimit/2, func() bool { return !s.holdsProbes.Load() })
 	open := s.Requests.NewClient()
 	open.Pinned = false
 	defer open.Close()
@@ -239,6 +244,10 @@ func (s *Starter) Serves(ctx context.Context, node string) error {
 		}
 	}
 }
+
+// HoldProbes begins or ends to delay [Starter.Serves], whose write could repair a node that a script is to examine. It
+// is safe for concurrent use.
+func (s *Starter) HoldProbes(isHeld bool) { s.holdsProbes.Store(isHeld) }
 
 // WasReached reports whether a node may have received a request. It is safe for concurrent use.
 func (s *Starter) WasReached(node string) bool {

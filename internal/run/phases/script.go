@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/checks/idle"
 	"github.com/capsize-raft/capsize/internal/run/checks/rejoins"
+	"github.com/capsize-raft/capsize/internal/run/checks/untouched"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/follow"
@@ -81,10 +82,13 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 		OnlyLeaderWrites: env.Followers.Get().Refuse, Record: func(e histories.Event) { env.Record(e) },
 		AllVote: env.NeedsMajority(), OtherQuorums: env.OtherQuorums(),
 		CountsAllVotes: r.unasked.CountsAllVotes, ReviewVoters: r.unasked.ReviewNode,
-		RemovesDuplicates: env.Traits.RemovesDuplicates,
+		RemovesDuplicates: env.Traits.RemovesDuplicates, HoldProbes: r.Starter.HoldProbes,
 		Demands: moves.Demands{
 			IdleCatchUp: idle.Check{Env: env}.DemandCatchUp,
 			Rejoin:      rejoins.Check{Env: env, Members: r.Members}.Demand,
+			SameState:   untouched.Check{Env: env}.CompareStates,
+			Read:        untouched.Check{Env: env}.DemandRead,
+			BarrenTerms: untouched.Check{Env: env}.ReportBarrenTerms,
 		},
 	}
 	if env.Statuses.Ask != nil || env.ReadsLogs() {

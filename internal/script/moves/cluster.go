@@ -56,8 +56,10 @@ type Cluster struct {
 	// ReviewVoters records anything that may explain why the node could commit without the lacking nodes. at is the
 	// time of that commit in the history. It may be nil.
 	ReviewVoters func(ctx context.Context, node string, lacking []string, at time.Duration)
-	Demands      Demands               // Demands has the checks that the script can request.
-	Record       func(histories.Event) // Record adds an event of the observer to the history.
+	// HoldProbes begins or ends to hold back the write that tests whether a restarted node serves. It may be nil.
+	HoldProbes func(isHeld bool)
+	Demands    Demands               // Demands has the checks that the script can request.
+	Record     func(histories.Event) // Record adds an event of the observer to the history.
 
 	// Updates names the operations by which the workload changes a register, such as a compare-and-set or a deletion.
 	// It is empty if the workload has no registers.
@@ -94,4 +96,11 @@ type Demands struct {
 	IdleCatchUp func(ctx context.Context, follower string) follow.Answer
 	// Rejoin is like IdleCatchUp, but keeps writing.
 	Rejoin func(ctx context.Context, follower string) follow.Answer
+	// SameState demands that two nodes which have applied the same changes have the same state. It may be nil.
+	SameState func(ctx context.Context, node, other string)
+	// Read demands that a follower serves a read if the follower control does. It may be nil.
+	Read func(ctx context.Context, follower, control string) (hasServed bool)
+	// BarrenTerms reports that the examined nodes of several attempts have led without a commit. node is the last of
+	// them, whose examination began ago. It may be nil.
+	BarrenTerms func(ctx context.Context, node string, attempts int, ago time.Duration)
 }

@@ -37,7 +37,7 @@ type core struct {
 // attempt in a field that is also called attempt, which [Player.forgetAttempt] clears.
 type attempt struct {
 	// outcome is [evidence.ScriptMissed] or [evidence.ScriptUnfit] once the attempt has ended early, and why is the
-	// reason. Both are empty as long as every move has had its effect.
+	// reason. Both are empty as long as every move has had its effect, until [core.Finish] sets the outcome.
 	outcome, why string
 	situation    Observation // situation combines all that was passed to [Player.Confirm].
 }
@@ -68,6 +68,13 @@ func (s *core) require(has bool, what string) {
 	if !has && s.isActive() {
 		s.attempt.outcome = evidence.ScriptUnfit
 		s.attempt.why = "it needs " + what
+	}
+}
+
+// Finish ends the attempt as complete, so that all further moves do nothing.
+func (s *core) Finish() {
+	if s.isActive() {
+		s.attempt.outcome = evidence.ScriptReached
 	}
 }
 

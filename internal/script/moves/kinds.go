@@ -77,6 +77,13 @@ var (
 		begins: "the fsyncs of %s fail",
 		ends:   "the disk of %s works again",
 	}
+	// FullDisk leaves a node running when it ends, unless that has exited.
+	FullDisk = Kind{
+		fault:  "disk",
+		params: schedule.Params{"kind": "full", faultspec.Restart: faultspec.RestartExited},
+		begins: "the disk of %s is full",
+		ends:   FailedSync.ends,
+	}
 	SlowSync = Kind{
 		fault:  "disk",
 		params: schedule.Params{"kind": "slow", "on": "fsync"},
@@ -140,6 +147,8 @@ var (
 		begins: "%s is held as it creates a file",
 		ends:   "%s can create its file",
 	}
+	// Restore must have all nodes as its target.
+	Restore = Kind{fault: "restore", begins: "%s are killed after a backup", ends: "%s are restored from the backup"}
 	// Wipe is what [Disks.Wipe] needs.
 	Wipe = Kind{
 		fault:  "amnesia",
@@ -171,6 +180,11 @@ func FailedOperation(on string, number int) Kind {
 		params: schedule.Params{"kind": "error", "on": on, "after": fmt.Sprint(number - 1), "count": "1"},
 		begins: fmt.Sprintf("%s number %d of %%s fails", on, number),
 	}
+}
+
+// FailedWrite is like [FailedOperation] for a write, but leaves the node running when it ends, unless that has exited.
+func FailedWrite(number int) Kind {
+	return FailedOperation(faultspec.OnWrite, number).With(faultspec.Restart, faultspec.RestartExited)
 }
 
 // Step returns a step of this kind that lasts until a script ends it.

@@ -50,6 +50,7 @@ type Player struct {
 	Logs      *Logs      // Logs observes which writes a node has stored.
 	Snapshots *Snapshots // Snapshots observes how a node takes a snapshot or catches up.
 	Updates   *Updates   // Updates makes changes whose second execution shows, and repeats them.
+	Examiner  *Examiner  // Examiner tests a node before a write or a restart can repair it.
 
 	variator *variator // variator is nil unless the script is varied. It is the only part that uses the player.
 }
@@ -75,6 +76,8 @@ func newPlayer(cluster Cluster) *Player {
 	clients := &Clients{core: c, nodes: nodes, faults: faults, links: links, concurrency: batchSize}
 	logs := &Logs{core: c, nodes: nodes}
 	registers := &Registers{core: c, nodes: nodes, clients: clients}
+	leaders := &Leaders{core: c, nodes: nodes, links: links, clients: clients}
+	snapshots := &Snapshots{core: c, nodes: nodes, logs: logs}
 	return &Player{
 		core:      c,
 		Random:    rand.New(rand.NewPCG(cluster.Seed, 0)),
@@ -83,12 +86,16 @@ func newPlayer(cluster Cluster) *Player {
 		Links:     links,
 		Clients:   clients,
 		Registers: registers,
-		Leaders:   &Leaders{core: c, nodes: nodes, links: links, clients: clients},
+		Leaders:   leaders,
 		Disks:     &Disks{core: c, faults: faults, links: links, clients: clients},
 		Members:   &Members{core: c, nodes: nodes, faults: faults, links: links},
 		Logs:      logs,
-		Snapshots: &Snapshots{core: c, nodes: nodes, logs: logs},
+		Snapshots: snapshots,
 		Updates:   &Updates{core: c, nodes: nodes, clients: clients, registers: registers, logs: logs},
+		Examiner: &Examiner{
+			core: c, nodes: nodes, faults: faults, links: links, clients: clients, leaders: leaders, logs: logs,
+			snapshots: snapshots,
+		},
 	}
 }
 
@@ -192,6 +199,7 @@ func (s *Player) cleanUp() {
 	s.Links.attempt.handicap = nil
 	s.Faults.attempt.faults = append(s.Faults.attempt.faults, s.Nodes.attempt.aside...)
 	s.Updates.endRepetitions()
+	s.Examiner.holdProbes(false)
 	s.Heal()
 	if s.obstacle != stuck {
 		leader := s.Leaders.Serve(s.cluster.Nodes...)

@@ -1,6 +1,9 @@
 package moves
 
 import (
+	"slices"
+	"time"
+
 	"github.com/capsize-raft/capsize/internal/run/follow"
 )
 
@@ -32,6 +35,25 @@ func (s *Snapshots) Stores(node string, stage SnapshotFile) func() Observation {
 // StoresOwn is like [Snapshots.Stores], but only for a snapshot that the node has taken itself.
 func (s *Snapshots) StoresOwn(node string, stage SnapshotFile) func() Observation {
 	return s.watchFiles(node, stage, true /* onlyOwn */)
+}
+
+// Takes returns a function that observes whether the node has taken a snapshot since this call, by its status or by its
+// files. The node must not lag, because a snapshot from the leader would count too.
+func (s *Snapshots) Takes(node string) func() Observation {
+	node = s.nodes.frontOf(node)
+	before := s.nodes.statusOf(node).Snapshot
+	// The copies are told apart by their times, because an older file may be recognized as one only later.
+	var lastChange time.Duration
+	if record := s.core.scanFiles(); record != nil {
+		for _, change := range record.Nodes[node].Changes {
+			lastChange = max(lastChange, change.By)
+		}
+	}
+	isNew := func(c follow.Copy) bool { return c.By > lastChange }
+	return func() Observation {
+		hasTaken := s.nodes.statusOf(node).Snapshot > before || slices.ContainsFunc(s.core.scanFiles().Copies(node), isNew)
+		return Saw(hasTaken, "%s has taken a snapshot after the last write", node)
+	}
 }
 
 // watchFiles implements [Snapshots.Stores]. If onlyOwn is true, it ignores a snapshot that came from the leader.

@@ -79,6 +79,15 @@ var diskProcedures = []diskProcedure{
 	{name: "propose-batch", when: "appends concurrent writes as the leader", script: diskErrorPlayer.inBatch},
 }
 
+// snapshotOfLeader is a procedure that only [Examinations] has, because the files of a leader that restarts are like
+// those of a follower.
+var snapshotOfLeader = diskProcedure{
+	name:          "take-snapshot-as-leader",
+	when:          "takes a snapshot as the leader",
+	script:        diskErrorPlayer.inSnapshotOfLeader,
+	takesSnapshot: true,
+}
+
 // electionFaults are the faults with which a script controls an election.
 var electionFaults = []moves.Kind{moves.Delay, moves.Pause}
 
@@ -126,6 +135,8 @@ type diskErrorPlayer struct {
 	operation string
 	// fault lets one operation of that kind fail.
 	fault moves.Kind
+	// outage is nil unless the node is examined after its error, in place of its restart and all later moves.
+	outage *diskOutage
 }
 
 // These are the times of the scripts in this file, in elections. If one is too short, a slow system misses the
@@ -189,8 +200,7 @@ func (s diskErrorPlayer) inBatch() {
 func (s diskErrorPlayer) failOnlyCopy(leader, holder, absent string) {
 	s.Links.Connect(s.Nodes.Others(absent)...)
 	trap := s.Disks.SetTrap(s.fault, holder, promptProcedureLimit)
-	s.Clients.TryWrite(leader, faultyWriteLimit)
-	s.confirmError(trap, pastErrorLimit)
+	s.writeIntoError(trap, leader, faultyWriteLimit)
 	s.sometimesWriteAgain(trap, leader)
 	s.restartAfter(trap, holder)
 	s.readWith(holder, absent)
@@ -205,8 +215,7 @@ func (s diskErrorPlayer) inTruncation() {
 	s.Expect(!diverged.IsRefuted(), "%s has got no tail", a)
 	trap := s.Disks.SetTrap(s.fault, a, procedureLimit)
 	s.Links.Connect(a, b)
-	s.Clients.TryWrite(b, repairLimit)
-	s.confirmError(trap, pastErrorLimit)
+	s.writeIntoError(trap, b, repairLimit)
 	s.sometimesWriteAgain(trap, b)
 	s.restartAfter(trap, a)
 	s.readWith(a, c)
@@ -223,19 +232,28 @@ func (s diskErrorPlayer) inOwnSnapshot() {
 // inNeededSnapshot is like [diskErrorPlayer.inOwnSnapshot], but C is absent, so that it cannot repair what B has lost.
 // The writes then need B, which may not answer while its snapshot is held.
 func (s diskErrorPlayer) inNeededSnapshot() {
-	// heldWriteLimit bounds the wait for each write. It is short, so that the writes end before the hold expires.
-	const heldWriteLimit = 0.05
 	a, b, c := beginWithThree(s.Player)
 	s.Links.ConnectAndReset(a, b)
-	s.failSnapshot(a, b, func(count int) {
-		for range count {
-			s.Clients.TryWrite(a, heldWriteLimit)
-		}
-	})
+	s.failSnapshot(a, b, func(count int) { s.tryWrites(a, count) })
 	s.readWith(b, c)
 }
 
-// failSnapshot lets an operation fail in the next snapshot of a follower, and restarts that node. It holds the node at
+// inSnapshotOfLeader lets the operation fail while A takes a snapshot.
+func (s diskErrorPlayer) inSnapshotOfLeader() {
+	a, _, _ := beginWithThree(s.Player)
+	s.failSnapshot(a, a, func(count int) { s.tryWrites(a, count) })
+}
+
+// tryWrites sends single writes to a leader that may not answer them while a snapshot is held.
+func (s diskErrorPlayer) tryWrites(leader string, count int) {
+	// heldWriteLimit bounds the wait for each write. It is short, so that the writes end before the hold expires.
+	const heldWriteLimit = 0.05
+	for range count {
+		s.Clients.TryWrite(leader, heldWriteLimit)
+	}
+}
+
+// failSnapshot lets an operation fail in the next snapshot of a node, and restarts that node. It holds the node at
 // the first file that it creates, so that the appends before the snapshot are not counted.
 func (s diskErrorPlayer) failSnapshot(leader, node string, write func(count int)) {
 	const (
@@ -383,18 +401,35 @@ func (s diskErrorPlayer) confirmError(trap moves.Trap, elections float64) {
 	s.Confirm(s.AwaitSeen(elections, func() moves.Observation { return s.Disks.Affected(trap) }))
 }
 
+// writeIntoError sends a write at which the operation is to fail, and confirms that. It waits for the answer for the
+// given number of elections at most. The time of an outage counts from the error, so it then waits only for that.
+func (s diskErrorPlayer) writeIntoError(trap moves.Trap, leader string, elections float64) {
+	if s.outage != nil {
+		s.Clients.TryWrite(leader, 0)
+		s.confirmError(trap, elections+pastErrorLimit)
+		return
+	}
+	s.Clients.TryWrite(leader, elections)
+	s.confirmError(trap, pastErrorLimit)
+}
+
 // sometimesWriteAgain sends another write in half of the tests in which the operation has failed, because a node may
 // store it behind the gap that the error has left. It sends none after a failed fsync, because the next fsync would
-// save the earlier write too.
+// save the earlier write too, and none in an outage, which that would prolong.
 func (s diskErrorPlayer) sometimesWriteAgain(trap moves.Trap, leader string) {
-	if s.operation != faultspec.OnFsync && s.Disks.Affected(trap).IsSeen() && s.Random.IntN(2) == 0 {
+	if s.operation != faultspec.OnFsync && s.outage == nil && s.Disks.Affected(trap).IsSeen() && s.Random.IntN(2) == 0 {
 		s.Clients.TryWrite(leader, faultyWriteLimit)
 	}
 }
 
 // restartAfter lets a node act on its error for a moment, and cuts its power before a retry is likely to repair its
-// files. The node then starts without any link, so that it has only what it has stored.
+// files. The node then starts without any link, so that it has only what it has stored. A node that
+// is to keep running is examined instead.
 func (s diskErrorPlayer) restartAfter(trap moves.Trap, node string) {
+	if s.outage != nil {
+		s.examineAfter(trap, node)
+		return
+	}
 	// reactionWait lets the node act on the error. A longer wait would give it the time for a retry.
 	const reactionWait = 0.03
 	s.Wait(reactionWait)

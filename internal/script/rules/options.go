@@ -22,12 +22,12 @@ type Sequel struct {
 	rounds int
 }
 
-// allOptions returns the options of the rule's cell if it has one, and those of its sequels otherwise.
+// allOptions returns the options of the rule's cell if it has one, and otherwise its own and those of its sequels.
 func (r Rule) allOptions() []stages.Option {
 	if r.Cell != nil {
 		return r.Cell.AllOptions()
 	}
-	return lists.Map(r.Sequels, func(s Sequel) stages.Option { return s.Option })
+	return append(lists.Map(r.Sequels, func(s Sequel) stages.Option { return s.Option }), r.Optional...)
 }
 
 // Options returns the names of the optional parts of the script.

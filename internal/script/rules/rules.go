@@ -57,11 +57,15 @@ type Rule struct {
 	Nodes int
 	// Sequels has further rounds that only some tests play.
 	Sequels []Sequel
+	// Optional has the options that a test of the script uses whenever the system allows them.
+	Optional []stages.Option
 
 	// Reads is true if only a system with linearizable reads promises the rule.
 	Reads bool
 	// Snapshots is true if the situation needs a node that has received a snapshot.
 	Snapshots bool
+	// Compacts is true if the script needs frequent snapshots, but no evidence that a node has received one.
+	Compacts bool
 	// RepeatsUpdates is true if only a system that removes duplicates promises the rule.
 	RepeatsUpdates bool
 	// Timed is true if a cut must come between two messages. A search then shortens the elections less.
@@ -112,7 +116,8 @@ func withTopic(topic string, rules []Rule) []Rule {
 // byName returns every script by its name.
 var byName = sync.OnceValue(func() map[string]Rule {
 	named := make(map[string]Rule)
-	for _, r := range slices.Concat(All, Random, Conformance, Cells(), DiskErrorScripts(), VariedScripts()) {
+	generated := slices.Concat(Cells(), DiskErrorScripts(), ExaminationScripts(), VariedScripts())
+	for _, r := range slices.Concat(All, Random, Conformance, generated) {
 		named[r.Name] = r
 	}
 	named[FewFailovers.Name] = FewFailovers
@@ -120,7 +125,8 @@ var byName = sync.OnceValue(func() map[string]Rule {
 	return named
 })
 
-// Named returns one of [All], [Random], [Conformance], [Cells], [DiskErrorScripts] or [VariedScripts] by its name.
+// Named returns one of [All], [Random], [Conformance], [Cells], [DiskErrorScripts], [ExaminationScripts] or
+// [VariedScripts] by its name.
 func Named(name string) (Rule, bool) {
 	r, known := byName()[name]
 	return r, known

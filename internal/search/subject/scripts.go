@@ -105,6 +105,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	if !support.Works {
 		return t, support
 	}
+	rule.Snapshots = rule.Snapshots || rule.Compacts
 	settings, election := scriptSettings(rule, s.System)
 	plan := s.Plan
 	plan.Seed = seed
@@ -117,13 +118,13 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	if rule.Snapshots {
 		s.LowerSnapshots(&plan, MinThreshold)
 	}
-	sequels := s.sequelsOf(rule)
+	options := s.optionsOf(rule)
 	// The script injects its own faults, so this list only informs a reader of the plan.
-	plan.Nemesis = lists.Map(rule.With(sequels).Faults(), func(step schedule.Step) string { return step.Fault })
+	plan.Nemesis = lists.Map(rule.With(options).Faults(), func(step schedule.Step) string { return step.Fault })
 	// Every test that looks for a bug has the role Drawn, even if it plays a script.
 	t = trial.Test{Role: trial.Drawn}
 	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, s.canReset())
-	t.Faults.Script.May = sequels
+	t.Faults.Script.May = options
 	t.Plan = plan
 	if err := s.Runner.Validate(t); err != nil {
 		return t, schedule.Support{Lack: faultspec.SystemLacks, Why: err.Error()}
@@ -138,8 +139,11 @@ func (s *Subject) canReset() bool {
 	return s.Works(fault, fault.About().WithDefaults(reset.Params))
 }
 
-// sequelsOf returns the names of the further rounds of a rule that the system and the cluster allow.
-func (s *Subject) sequelsOf(rule rules.Rule) (names []string) {
+// optionsOf returns the names of the options and the further rounds of a rule that the system and the cluster allow.
+func (s *Subject) optionsOf(rule rules.Rule) (names []string) {
+	for _, option := range lists.Filter(rule.Optional, s.SupportsOption(rule)) {
+		names = append(names, option.Name)
+	}
 	for _, sequel := range rule.Sequels {
 		isPromised := sequel.Promise == "" || slices.Contains(s.System.Survives, sequel.Promise)
 		if isPromised && s.SupportsOption(rule)(sequel.Option) {

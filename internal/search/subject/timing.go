@@ -39,6 +39,8 @@ type Timing struct {
 	// TestsPerDiskError is the number of rounds between the tests in which a single operation of a disk fails, during
 	// the first pass over those tests. A lower value completes the pass sooner, but leaves less time to other tests.
 	TestsPerDiskError int
+	// UrgentExaminations is the number of urgent examinations that follow each rule, until all of them have begun.
+	UrgentExaminations int
 	// ComparedFailures is the number of failed tests that the search wants to compare with passed ones, in order to
 	// explain a failure. A higher value leaves fewer coincidences in the explanation, but delays the report.
 	ComparedFailures int
@@ -60,6 +62,7 @@ var realTime = Timing{
 	TestsPerRepetition: 8,
 	TestsPerVariation:  4,
 	TestsPerDiskError:  6,
+	UrgentExaminations: 1,
 	ComparedFailures:   5,
 }
 
@@ -84,6 +87,8 @@ var virtualTime = Timing{
 	TestsPerRepetition: 3,
 	TestsPerVariation:  2,
 	TestsPerDiskError:  2,
+	// A search under the supervisor has only a few rounds in a minute.
+	UrgentExaminations: 3,
 	ComparedFailures:   16,
 }
 
