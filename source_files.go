@@ -290,7 +290,7 @@ import "embed"
 //go:embed internal/search/sources/examinations/examinations.go
 //go:embed internal/search/sources/failovers/failovers.go
 //go:embed internal/search/sources/lifecycles/lifecycles.go
-//go:embed internal/search/sources/repetitions/named.go internal/search/sources/repetitions/repetitions.go internal/search/sources/repetitions/varied.go
+//go:embed internal/search/sources/repetitions/named.go internal/search/sources/repetitions/repetitions.go
 //go:embed internal/search/sources/rulelist/lines.go internal/search/sources/rulelist/order.go internal/search/sources/rulelist/rulelist.go
 //go:embed internal/search/sources/variants/variants.go
 //go:embed internal/search/subject/draw.go internal/search/subject/faults.go internal/search/subject/needs.go internal/search/subject/plans.go internal/search/subject/scripts.go internal/search/subject/subject.go internal/search/subject/timing.go

@@ -89,7 +89,6 @@ func (d *driver) phases() []phase {
 		},
 		extra: slices.Concat([]turn{
 			{source: d.repetitions, isDue: oneIn(d.subject.Timing.TestsPerRepetition), elections: ruleElections},
-			{source: d.repetitions.Varied(), isDue: oneIn(d.subject.Timing.TestsPerVariation), elections: cellElections},
 		}, rare),
 	}
 	if d.subject.Script != "" {

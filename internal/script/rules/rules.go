@@ -81,7 +81,7 @@ type Rule struct {
 
 	// Cell is the cell whose script this is, or nil for a rule of Raft.
 	Cell *stages.Cell
-	// Variation is the change with which the script of a rule is played, or nil. See [Rule.Varied].
+	// Variation is the change with which the script of a rule is played, or nil. See [VariedScripts].
 	Variation *moves.Variation
 
 	// faults lists what the script injects besides partitions.

@@ -8,10 +8,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
-// VariedScripts returns the script of each rule with each variation that suits it. Only a search plays them.
+// VariedScripts returns the script of each rule with each variation that suits it. No search chooses them, but saved
+// tests and schedules may name them.
 var VariedScripts = sync.OnceValue(func() (scripts []Rule) {
 	for _, rule := range All {
-		scripts = append(scripts, rule.Varied()...)
+		scripts = append(scripts, rule.varied()...)
 	}
 	return scripts
 })
@@ -20,9 +21,9 @@ var VariedScripts = sync.OnceValue(func() (scripts []Rule) {
 // costs less than the start of a cluster.
 const variedAttempts = 3
 
-// Varied returns the script of the rule with each of [moves.Variations] that suits it. They have names of their own,
+// varied returns the script of the rule with each of [moves.Variations] that suits it. They have names of their own,
 // such as "late-vote+restart", and are no rules of Raft, so they never count for or against the original.
-func (r Rule) Varied() (scripts []Rule) {
+func (r Rule) varied() (scripts []Rule) {
 	for i := range moves.Variations {
 		variation := &moves.Variations[i]
 		varied := r

@@ -34,8 +34,6 @@ type Timing struct {
 	// TestsPerRepetition says that a rule is repeated once in this many rounds of other tests. A lower value finds more
 	// of the bugs that a rule reveals only sometimes, but leaves less time to drawn tests.
 	TestsPerRepetition int
-	// TestsPerVariation is like TestsPerRepetition for the scripts of rules with one thing changed.
-	TestsPerVariation int
 	// TestsPerDiskError is the number of rounds between the tests in which a single operation of a disk fails, during
 	// the first pass over those tests. A lower value completes the pass sooner, but leaves less time to other tests.
 	TestsPerDiskError int
@@ -60,7 +58,6 @@ var realTime = Timing{
 	AbsencesAt: []uint64{2, 5},
 	// A rule takes about as long as another test.
 	TestsPerRepetition: 8,
-	TestsPerVariation:  4,
 	TestsPerDiskError:  6,
 	UrgentExaminations: 1,
 	ComparedFailures:   5,
@@ -85,7 +82,6 @@ var virtualTime = Timing{
 	AbsencesAt:      []uint64{5, 6},
 	// A rule has few requests, so it takes less than half of the time of another test.
 	TestsPerRepetition: 3,
-	TestsPerVariation:  2,
 	TestsPerDiskError:  2,
 	// A search under the supervisor has only a few rounds in a minute.
 	UrgentExaminations: 3,

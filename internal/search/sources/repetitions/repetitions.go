@@ -1,6 +1,6 @@
 // Package repetitions is the source that plays the rules of Raft again. The checklist plays each rule once, mostly with
 // the default settings. Some bugs need other settings, or other habits, which are the settings that choose among
-// correct implementations, such as the way to confirm reads. Other bugs need a script with one thing changed.
+// correct implementations, such as the way to confirm reads.
 package repetitions
 
 import (

@@ -2,7 +2,6 @@ package repetitions
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -53,31 +52,5 @@ func TestARuleThatDidNotHoldIsNotRepeated(t *testing.T) {
 	s.AddIfHeld(rules.All[1], results.RuleNotReached)
 	if next, err := s.Next(); next != nil || err != nil {
 		t.Errorf("got the test %+v and the error %v, want neither", next, err)
-	}
-}
-
-func TestOnlyTheRulesThatHeldAreVariedAndUnderOtherNames(t *testing.T) {
-	s := New(subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */))
-	varied := s.Varied()
-	s.AddIfHeld(rules.All[1], results.RuleNotReached)
-	if next, err := varied.Next(); next != nil || err != nil {
-		t.Fatalf("got the test %+v and the error %v before a rule held, want neither", next, err)
-	}
-	s.AddIfHeld(rules.All[0], results.RuleHeld)
-	const tests, leastVariations = 40, 8
-	variations := make(map[string]bool)
-	for range tests {
-		next, err := varied.Next()
-		if next == nil || err != nil {
-			t.Fatalf("Next returned %+v and the error %v, want a test and no error", next, err)
-		}
-		variation, isOfRule := strings.CutPrefix(next.Rule(), rules.All[0].Name+"+")
-		if !isOfRule {
-			t.Fatalf("the test has the script %q, want a variation of %s", next.Rule(), rules.All[0].Name)
-		}
-		variations[variation] = true
-	}
-	if len(variations) < leastVariations {
-		t.Errorf("the tests have only the variations %v", variations)
 	}
 }
