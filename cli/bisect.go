@@ -34,8 +34,8 @@ A commit is named only if the later commits fail in the same way, and its parent
 passes so many variants that chance cannot explain the difference. Otherwise the
 result is a range of commits.
 
-Exit status: 0 a commit is named, 1 the good commit fails too, 2 a range is left
-or the bad commit does not fail, 3 the harness failed.`,
+Exit status: 0 the commit was found, 1 the good commit fails too, 2 several
+commits remain possible or the bad commit does not fail, 3 the harness failed.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if options.Good == "" {

@@ -35,7 +35,7 @@ release (etcd@v3.5.2), a working copy (etcd-raft@../raft) or a program
 The results are in <runs>/comparison/<time>: the page comparison.html,
 comparison.json and summary.md.
 
-Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
+Exit status: the worst status of any test. 1 is worst, followed by 3, 2 and 0.`,
 		Example: `  # Compare two systems in three runs each
   checker compare raftnode etcd --repeat 3
 
@@ -65,7 +65,7 @@ Exit status: that of the worst test, in the order 1, 3, 2, 0.`,
 	hideFlags(cmd, plankey.SystemFile)
 	refuseAlways(cmd, plankey.Name, plankey.SystemVersion, plankey.NodeBinary) // Each argument has its own.
 	system := cmd.Flags().Lookup("system")
-	system.Usage, system.DefValue = "first SYSTEM, before those of the arguments", ""
+	system.Usage, system.DefValue = "a system to compare, which comes before the SYSTEM arguments", ""
 	cmd.Flags().Lookup(plankey.Workload.Name).Usage = "workloads, separated by commas; the first one is measured"
 	return cmd
 }

@@ -25,7 +25,8 @@ containers or pods. With --cluster ssh a preflight first reports what each host
 lacks. It accepts all flags of "checker run".
 
 Exit status: 0 a run with these flags works, 2 a fault that you named is not
-supported, or no fault is, 3 the run does not work. The last line says why.`,
+supported (or no fault at all is supported), 3 the run does not work. The last
+line says why.`,
 		Args: cobra.NoArgs, Annotations: map[string]string{requiresFaults: "true"},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			plan, err := resolve(cmd)

@@ -90,7 +90,8 @@ func (f *searchFlags) addTo(cmd *cobra.Command, budget, shrink time.Duration) {
 	}
 	all.DurationVar(&options.Shrink, "shrink", shrink, shrinkUsage)
 	all.StringVar(&options.Base, "base", "",
-		"in virtual time: Git commit since which lines count as changed (default: the merge base with the main branch)")
+		"in virtual time: Git commit with which the source is compared to find the changed lines (default: the merge "+
+			"base with the main branch)")
 	// Only checker nightly passes these flags, to the searches that it starts.
 	all.Func("after", "file with the rotation of earlier searches", func(file string) error {
 		options.After = new(results.Rotation)

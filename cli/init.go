@@ -108,7 +108,7 @@ func newInit(status *harness.Status) *cobra.Command {
 	f.StringVar(&node, "node", "", "client address of a running node, host:port")
 	f.StringVar(&ci.platform, "ci", "", "create a workflow for github or gitlab")
 	f.StringVar(&ci.Repository, "repository", "", "with --ci: address of the git repository from which CI builds Capsize")
-	f.StringVar(&ci.Ref, "ref", "", "with --ci: tag, branch or commit of Capsize (default that of this program)")
+	f.StringVar(&ci.Ref, "ref", "", "with --ci: tag, branch or commit of Capsize (default: this version)")
 	f.StringVar(&system, "system", "", "the same as FILE")
 	f.StringVar(&version, "system-version", "",
 		"with --ci and a built-in system: directory of its source (default the root of the repository)")

@@ -44,7 +44,7 @@ var aboutWorkloads = map[string]string{
 	"list-transactions":     "Clients append to lists and read them in transactions.",
 	"local-reads":           "Clients use registers, and read a node's local state, which must be current.",
 	"lock":                  "Clients acquire a lock, and write what it protects only while they hold it.",
-	"members-register":      "Clients use registers, and move on from nodes that were removed.",
+	"members-register":      "Clients use registers, and switch to another node when their node is removed.",
 	"pairs":                 "Clients read back the changes that the system file lists.",
 	"plain-lock":            "Clients acquire, renew and release the locks of a system file.",
 	"pn-counter":            "Clients add to and subtract from an eventually consistent counter of Maelstrom's nodes.",

@@ -54,8 +54,9 @@ new, still there or gone. It looks for the commit of each new failure.
 The results are in <runs>/nightly/<time>: index.html, junit.xml, summary.md and
 nightly.json. They have each failure as soon as it is found.
 
-Exit status: that of the worst test, in the order 1, 3, 2, 0. It is 1 until each
-earlier failure is gone. Quarantined tests are ignored.`
+Exit status: the worst status of any test. 1 is worst, followed by 3, 2 and 0.
+The status stays 1 until every failure of an earlier night is gone. Quarantined
+tests are ignored.`
 
 const nightlyExamples = `  checker nightly --search --system mine.yaml --budget 1h
   checker nightly matrix.yaml --only 'etcd-*' --budget 1h
@@ -98,16 +99,18 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 	addPlanFlags(cmd)
 	showOnly(cmd, plankey.System, plankey.Seed, plankey.Runs)
 	f.Lookup("config").Hidden = true
-	f.Lookup("system").Usage = "system or system file to test instead of a MATRIX (default that of checker run)"
+	f.Lookup("system").Usage = "system or system file to test instead of a MATRIX (default: as in checker run)"
 	f.Lookup("system").DefValue = ""
 	f.Lookup("image").DefValue = ""
 	f.Lookup("seed").Usage = "seed of the order and the runs (default the date)"
 	f.BoolVar(&flags.search, "search", false,
-		"instead of a MATRIX, search the system for the whole budget, also in virtual time if it can run there")
+		"spend the whole budget on searching for bugs, instead of on a MATRIX; also uses virtual time if the system "+
+			"supports it")
 	f.StringSliceVar(&flags.only, "only", nil, "run only the tests that match these patterns, such as 'etcd-*'")
-	f.IntVar(&flags.repeat, "repeat", 0, "how often a failure is repeated (default that of the matrix)")
+	f.IntVar(&flags.repeat, "repeat", 0, "how often a failed test is repeated (default: repeat in the matrix)")
 	f.IntVar(&flags.keepDays, "keep-days", 0,
-		"days until a valid run is reduced to its reports; 0 for at the end (default that of the matrix)")
+		"days until a valid run is reduced to its reports; 0 reduces it when the night ends (default: keep.days in "+
+			"the matrix)")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
 	shared := sharedFlags{

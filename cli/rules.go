@@ -62,8 +62,10 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&list, "list", false, "print the rules instead of testing them, and the scripts of those that you name")
-	f.DurationVar(&options.RulesBudget, "budget", 0, "time for the calibration and the scripts; 0 for no limit")
+	f.BoolVar(&list, "list", false,
+		"print the rules instead of testing them; for a rule that you name, print its script too")
+	f.DurationVar(&options.RulesBudget, "budget", 0, "time for all tests, including the first runs that measure the "+
+		"system; 0 for no limit")
 	f.IntVar(&options.Parallel, "parallel", 0, "number of concurrent tests; 0 chooses enough to keep the processors busy")
 	addJSONFlag(cmd, "print the result as JSON")
 	cmd.MarkFlagsMutuallyExclusive("list", "json")

@@ -151,23 +151,24 @@ draft, and pass it with --mapping.`,
 			return options.JudgeRun(cmd.Context(), harness.Directory(path))
 		}, true)
 	cmd.Flags().StringVar(&orders, "orders", "", "write a linearization of each key, as indices of events, to this file")
-	cmd.Flags().StringVar(&options.Workload, "workload", "", "workload of a history FILE, if its operations do not tell")
+	cmd.Flags().StringVar(&options.Workload, "workload", "",
+		"workload of a history FILE (default: inferred from its operations)")
 	cmd.Flags().StringVar(&options.Consistency, "consistency", "",
 		"model that was promised for a history FILE, such as serializable (default: the strictest)")
 	cmd.Flags().StringVar(&options.Initial, "initial", "",
-		"value of each register or counter at the beginning of a whole history FILE, such as 0; nil for an empty store")
+		"value that each register or counter has when a history FILE begins, such as 0; nil for an empty store")
 	cmd.Flags().BoolVar(&options.NegativeBalances, "allow-negative-balances", false,
 		"accept overdrawn accounts in a history FILE")
 	cmd.Flags().StringVar(&options.Total, "total", "",
-		"sum of the balances of a bank in a history FILE (default: that of the first read)")
+		"sum of the balances of a bank in a history FILE (default: the sum in the first read)")
 	cmd.Flags().StringVar(&options.Lease, "lease", "",
-		"lease of a lock in a history FILE, such as 2s; with unknown, only its fencing tokens are checked")
+		"lease of a lock in a history FILE, such as 2s; the value unknown checks only the lock's fencing tokens")
 	cmd.Flags().StringVar(&options.Mapping, "mapping", "",
 		"file with the meanings of operations and fields in a history FILE")
 	cmd.Flags().DurationVar(&options.CheckTimeout, "check-timeout", 0,
-		"time limit of the checkers (default: that of the run, or 1m)")
+		"time limit of the checkers (default: the run's limit, or 1m)")
 	cmd.Flags().StringVar(&memory, "check-memory", "",
-		"memory limit of the checkers, and of a history FILE (default: that of the run, or 2GiB)")
+		"memory limit of the checkers, and of a history FILE (default: the run's limit, or 2GiB)")
 	cmd.Flags().BoolVar(&options.RequireComplete, "require-complete", false, plankey.RequireComplete.Help)
 	return cmd
 }

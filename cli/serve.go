@@ -53,7 +53,7 @@ nights. The pages are read-only.
 	}
 	cmd.Flags().StringVar(&listen, "listen", "", "address to listen on, host:port (default "+serve.DefaultAddress+
 		" or the next free port)")
-	cmd.Flags().String("runs", "", "directory of runs (default that of checker run)")
+	cmd.Flags().String("runs", "", "directory of runs (default: as in checker run)")
 	return cmd
 }
 

@@ -24,9 +24,9 @@ func (s sharedFlags) addTo(cmd *cobra.Command, budget time.Duration) {
 	f.DurationVar(s.budget, "budget", budget, "real time for all tests")
 	f.IntVar(s.parallel, "parallel", 0, "number of concurrent tests; 0 chooses as many as suit the machine")
 	f.BoolVar(s.collect, "collect", false,
-		"continue after a violation, and report each kind of failure; a night without --workers always does")
+		"continue after a violation, and report each kind of failure; nightly always continues unless it has --workers")
 	f.StringVar(&s.workers.shard, "shard", "",
-		"run only a part of the tests of a seed, such as 3/10 for the third of ten machines")
+		"run only one share of the tests, such as 3/10 on the third of ten machines with the same seed")
 	addWorkerFlags(cmd, s.workers)
 	for _, name := range []string{"budget", "parallel", "collect", "shard", "workers", "worker-cpus", "dry-run", "cron"} {
 		f.Lookup(name).Annotations = map[string][]string{sharedHeading: nil}

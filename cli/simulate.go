@@ -65,9 +65,10 @@ Several seeds are decided like any search, which docs/verdicts.md describes.`,
 	})...)
 	all := cmd.Flags()
 	all.BoolVar(&f.debug, "debug", false,
-		"with the --config of a run: repeat it under Delve, or stop it for gdb if the system file has no package")
+		"with the --config of a run: repeat that run under Delve; if the system file has no key package, stop the "+
+			"nodes for gdb instead")
 	all.DurationVar(&f.debugAt, "debug-at", 0,
-		"with --debug and gdb: time of the history at which the nodes stop (default: that of the violation)")
+		"with --debug and gdb: time of the history at which the nodes stop (default: the time of the violation)")
 	all.StringVar(&f.debugNode, "debug-node", "",
 		"with --debug and gdb: the node to examine (default: the one that the report blames)")
 	return cmd

@@ -48,7 +48,8 @@ func addWorkerFlags(cmd *cobra.Command, o *workerOptions) {
 	f := cmd.Flags()
 	f.IntVar(&o.count, "workers", 0, "divide the work among this many pods of a Kubernetes Job")
 	f.Float64Var(&o.cpus, "worker-cpus", 1, "processors that each worker requests, with 1 GiB of memory for each")
-	f.BoolVar(&o.dryRun, "dry-run", false, "print manifests that need no checker outside the cluster")
+	f.BoolVar(&o.dryRun, "dry-run", false, "print Kubernetes manifests that run the whole command inside the "+
+		"cluster, instead of starting it")
 	f.StringVar(&o.cron, "cron", "", "with --dry-run: print a CronJob with this schedule, such as @daily")
 	for _, key := range clusterKeys {
 		f.Lookup(key).Hidden = false

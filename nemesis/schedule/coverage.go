@@ -14,7 +14,8 @@ type Demand struct {
 	Fault string `yaml:"fault,omitempty"`
 	// Params has the parameters that such a step must have.
 	Params map[string]string `yaml:"params,omitempty"`
-	// Leader is `hit` if the leader must be a target, or its side in a partition: `minority` or `majority`.
+	// Leader is `hit` if the leader must be a target. For a partition, `minority` or `majority` says on which side the
+	// leader must be.
 	Leader string `yaml:"leader,omitempty"`
 	// Times is the least number of these faults. The default is 1.
 	Times int `yaml:"times,omitempty"`

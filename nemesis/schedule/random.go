@@ -16,13 +16,13 @@ type RandomSteps struct {
 	From []string `yaml:"from"`
 	// Interval is the average time between the starts of two faults.
 	Interval time.Duration `yaml:"interval"`
-	// At is when the part begins.
+	// At is when the period begins.
 	At time.Duration `yaml:"at,omitempty"`
-	// Duration is how long it lasts. The default is the whole run, except for a quiet tenth at either end.
+	// Duration is how long it lasts. The default is the whole run without its first and last tenth.
 	Duration time.Duration `yaml:"duration,omitempty"`
 	// Overlap is how many faults may be active at the same time. The default is 1.
 	Overlap int `yaml:"overlap,omitempty"`
-	// Swarm is true if each run uses a random part of the faults, parameters and targets, at a random pace. Many runs
+	// Swarm is true if each run uses a random subset of the faults, parameters and targets, at a random pace. Many runs
 	// then reach rare combinations (Groce et al., "Swarm Testing", ISSTA 2012).
 	Swarm bool `yaml:"swarm,omitempty"`
 }

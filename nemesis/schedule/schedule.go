@@ -34,17 +34,18 @@ import (
 type Schedule struct {
 	// Seed chooses the random steps and targets. The default is the seed of the run.
 	Seed uint64 `yaml:"seed"`
-	// OutageLimit is how long faults may keep every majority from working before the newest are healed early. By default
-	// there is no limit.
+	// OutageLimit is how long faults may leave the cluster without a working majority. After that time, the newest
+	// faults are healed early. By default there is no limit.
 	OutageLimit time.Duration `yaml:"outage-limit,omitempty"`
-	// Prepared lists what the nodes are prepared for under the supervisor even if no step needs it, such as `[clock,
-	// disk]`, or is `none`. A preparation changes the whole history, so it must stay when its last step is removed.
+	// Prepared lists the kinds of fault, such as `[clock, disk]`, for which the nodes are set up even if no step needs
+	// them, or is `none`. It applies only under the supervisor of virtual time. The setup changes the whole history, so
+	// keep an entry when you remove the last step that needs it.
 	Prepared []string `yaml:"prepared,omitempty,flow"`
-	// Random lists the parts that a run replaces by random steps.
+	// Random lists periods that a run fills with random steps.
 	Random []RandomSteps `yaml:"draw,omitempty"`
 	// Steps lists the faults, ordered by time. A schedule without faults must have an empty list.
 	Steps []Step `yaml:"steps"`
-	// Coverage lists what must take effect, or the run is unknown.
+	// Coverage lists faults that must take effect. Otherwise the run is unknown.
 	Coverage []Demand `yaml:"coverage,omitempty"`
 	// Script plays the script of a rule, instead of Random and Steps.
 	Script *Script `yaml:"script,omitempty"`
@@ -64,25 +65,28 @@ type Step struct {
 	Target string `yaml:"target"`
 	// Params has the parameters of the fault, as in `{kind: halves}`.
 	Params map[string]string `yaml:"params,omitempty"`
-	// Group is the Raft group of the roles and events. The default is the main group, which the seed chooses.
+	// Group is the Raft group to which the step's roles and events refer, such as `leader`. By default the seed chooses
+	// one group for the whole run.
 	Group string `yaml:"group,omitempty"`
-	// When postpones the fault until the first such event after At. If that never happens, a written step makes the run
-	// unknown.
+	// When postpones the fault until this event first occurs after At. If the event never occurs, the run is unknown,
+	// unless the step is random.
 	When *Trigger `yaml:"when,omitempty"`
-	// Until heals the fault at such an event, or after Duration at the latest.
+	// Until heals the fault when this event occurs, or after Duration at the latest.
 	Until *Trigger `yaml:"until,omitempty"`
 	// Delay is the time from the event of When to the injection.
 	Delay time.Duration `yaml:"delay,omitempty"`
-	// AfterRecovery postpones this step and all later ones until the earlier steps have ended, and every node serves and
-	// has caught up. A simulation inside `go test` ignores it.
+	// AfterRecovery postpones this step and all later steps until the cluster has recovered. That means that the
+	// earlier steps have ended, and every node serves and has caught up. A simulation inside `go test` ignores this
+	// key.
 	AfterRecovery bool `yaml:"after-recovery,omitempty"`
-	// DuringStart lets At count from the first start of the nodes. The clients begin only when such steps are healed and
-	// the cluster has formed, except in a simulation inside `go test`.
+	// DuringStart lets At count from the first start of the nodes. The clients wait until such steps are healed and the
+	// cluster has formed. In a simulation inside `go test`, they do not wait.
 	DuringStart bool `yaml:"during-start,omitempty"`
-	// Entry marks a random step with the entry of `from` for which it was chosen. Only such a step may be skipped because
-	// of other faults.
+	// Entry marks a step as random, and names the entry of `from` that produced it. Only a random step may be skipped
+	// because of other faults.
 	Entry string `yaml:"drawn,omitempty"`
-	// Lane orders random steps. A step begins only when the one before it in the same lane is healed.
+	// Lane is a number that orders random steps. A step begins only when the previous step with the same number is
+	// healed.
 	Lane int `yaml:"lane,omitempty"`
 }
 

@@ -9,10 +9,10 @@ import (
 type Script struct {
 	// Rule is the name of the script: see docs/rules.md.
 	Rule string `yaml:"rule"`
-	// Election is about how long the system takes to replace a leader, which is the script's unit of time. The default is
-	// a second.
+	// Election is roughly how long the system takes to replace a leader. The script uses this as its unit of time. The
+	// default is a second.
 	Election time.Duration `yaml:"election,omitempty"`
-	// Resets is true if the script may reset connections, and so lose the data of a cut link.
+	// Resets is true if the script may reset connections, which loses the data that waits on a cut link.
 	Resets bool `yaml:"resets,omitempty"`
 	// May lists the further rounds and optional faults that the script may use.
 	May []string `yaml:"may,omitempty,flow"`

@@ -59,23 +59,26 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("keyless-group", "let the clients use a key of every group"),
 		classes: onlyLiveness, reason: (*Excuser).keylessGroup,
-		what: "A Raft group has no leader after healing, but it got no request, because none of its keys is known.",
+		what: "A Raft group has no leader after healing, but it may elect one only for a request, and Capsize knows " +
+			"no key of the group to request.",
 	},
 	{
 		excuse:  grounds.ByGuess("unasked-node", "run the test again"),
 		classes: onlySafety, reason: (*Excuser).unaskedNode,
-		what: "No node lists the members that a change has requested, but the harness has lost a host and could not ask it.",
+		what: "No node shows a requested change of the members, but Capsize has lost a host and could not ask the " +
+			"node there.",
 	},
 	{
 		excuse:  grounds.ByStatement("log-ignore"),
 		classes: []checkers.Class{checkers.ClassSafety, checkers.ClassCrash}, reason: (*Excuser).ignoredLine,
-		what: "`--log-ignore` matches the forbidden line of a log. An exit still counts.",
+		what: "`--log-ignore` matches a log line that would be a violation. If the process exits, the exit is not " +
+			"excused.",
 	},
 	{
 		excuse:  grounds.ByFact("injected-error"),
 		classes: onlyCrash, reason: (*Excuser).injectedError, allowsExit: true,
-		what: "A process stops at the error that an active fault injects. If it " +
-			"names the error, it may stop up to 2 s after healing.",
+		what: "A process stops because of an error that an active fault injects. If its output names the error, the " +
+			"process may stop up to 2 s after healing.",
 	},
 	{
 		excuse:  grounds.ByFact("watchdog"),
@@ -85,18 +88,20 @@ var table = []row{
 	{
 		excuse:  grounds.ByFact("removal"),
 		classes: onlyCrash, reason: (*Excuser).removal, allowsExit: true,
-		what: "A removed node exits with status 0 before the fault is healed, or after it was given up.",
+		what: "A removed node exits with status 0 before the fault is healed. If Capsize gave up waiting for the " +
+			"change of the members, the node may also exit later.",
 	},
 	{
 		excuse:  grounds.ByStatement("join-error"),
 		classes: onlyCrash, reason: (*Excuser).joinError, allowsExit: true,
-		what: "A removed node exits with an error of `members.exits` (in Go, `JoinErrors`) before it answers again.",
+		what: "A node that was removed and has not answered since exits with an error that matches `members.exits` " +
+			"(in Go, `JoinErrors`).",
 	},
 	{
 		excuse:  grounds.ByFact("lost-connection"),
 		classes: onlyCrash, reason: (*Excuser).lostConnection,
-		what: "A thread dies with an error that only a connection has, after a fault has begun or a client has given up " +
-			"a request. An exit still counts.",
+		what: "A thread dies with an error that clearly means a lost connection. Before that, a fault has begun or a " +
+			"client has given up a request. If the process exits, the exit is not excused.",
 	},
 	{
 		excuse:  grounds.ByFact("ended-lease"),
@@ -106,29 +111,31 @@ var table = []row{
 	{
 		excuse:  grounds.ByFact("exact-trace"),
 		classes: onlySafety, reason: (*Excuser).exactTrace,
-		what: "Statuses suggest a violation of an invariant that the complete traces of all nodes satisfy.",
+		what: "The nodes' statuses seem to violate an invariant, but the complete traces of all nodes show that " +
+			"it holds.",
 	},
 	{
 		excuse:  grounds.ByGuess("lost-host", "run the test again"),
 		classes: notSafety, reason: (*Excuser).lostHost,
-		what: "The harness has lost a host, its agent or its disk layer. That explains a later crash on that host, or a " +
-			"timeout on any node.",
+		what: "Capsize has lost contact with a host, with its agent there, or with the file system that injects disk " +
+			"faults. That explains a later crash on that host, or a timeout on any node.",
 	},
 	{
 		excuse:  grounds.ByStatement("known"),
 		classes: everyClass, reason: (*Excuser).known,
-		what: "An entry of `known` matches the finding. A shipped entry, or one of " +
-			"the kind `any`, covers nothing from before its cause, its fault or its log line.",
+		what: "An entry of `known` matches the finding. An entry that comes with Capsize, or has the kind `any`, " +
+			"accepts only findings that follow its `cause`, `fault` or `log`.",
 	},
 	{
 		excuse:  grounds.ByFact("known-end"),
 		classes: onlyLiveness, reason: (*Excuser).knownEnd,
-		what: "A node times out after the cause of a known bug has ended the test.",
+		what: "Capsize has ended the test because it saw the cause of a known bug, and a node times out afterwards.",
 	},
 	{
 		excuse:  grounds.ByGuess("possible-disconnection", "list the line under `known`, or allow it with `--log-ignore`"),
 		classes: onlyCrash, reason: (*Excuser).possibleDisconnection,
-		what: "A thread dies with other words of a lost connection, such as a timeout, or nothing has broken a connection.",
+		what: "A thread dies with an error, such as a timeout, that a lost connection may have caused, but the run " +
+			"does not prove that cause.",
 	},
 	{
 		excuse:  grounds.ByGuess("possible-lease-end", "state `client.lock.lease` in the system file"),
@@ -160,7 +167,8 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("unclear-stall", "list the message of the watchdog under `known`"),
 		classes: onlyCrash, reason: (*Excuser).unclearStall,
-		what: "A watchdog ends a process whose disk is only slow, or was healed up to 2 s before.",
+		what: "A watchdog ends a process while its disk is slow but not stalled, or up to 2 s after the disk " +
+			"was healed.",
 	},
 	{
 		excuse: grounds.ByGuess("known-outage",
@@ -172,14 +180,14 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("stopped-node", "settle the exit of that node first"),
 		classes: onlyLiveness, reason: (*Excuser).stoppedNode,
-		what: "A node stays down after an exit that the machine, a slow disk or damaged data may have caused, so it " +
-			"and the nodes that need it time out.",
+		what: "Nodes time out because a node has stayed down, and the machine, a slow disk or damaged data may have " +
+			"caused its exit.",
 	},
 	{
 		excuse:  grounds.ByGuess("unhealed-fault", "raise `--ready-limit`, or leave out that fault"),
 		classes: onlyLiveness, reason: (*Excuser).unhealedFault,
-		what: "A node times out after a fault that could not be healed, unless only " +
-			"a minority still has that fault.",
+		what: "A node times out after a fault that could not be healed. This does not apply if only a minority still " +
+			"has that fault.",
 	},
 	{
 		excuse:  grounds.ByGuess("bypassed-cut", "give the nodes the `.Dial` addresses of their peers in `start`"),
@@ -201,63 +209,59 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("damage", "run the test without that fault"),
 		classes: everyClass, reason: (*Excuser).damage,
-		what: "An earlier fault breaks an assumption of Raft, and its damage can " +
-			"have reached the node. The promise `empty-node` limits this.",
+		what: "An earlier fault breaks an assumption of Raft, and its damage may have spread to the node of the " +
+			"finding. The promise `empty-node` limits this.",
 	},
 	doubtRow(doubts.MissingBeginning, everyClass,
 		"check the whole history",
-		"A history file lacks its beginning, and an operation of that part may "+
-			"explain the violation."),
+		"A history file lacks its beginning, and an operation in the missing part may explain the violation."),
 	doubtRow(doubts.InitialZero, everyClass,
 		"set `--initial`",
-		"A history file is valid if its registers begin with 0, and `--initial` is "+
-			"not set."),
+		"A history file would be valid if its registers began with 0, but `--initial` is not set."),
 	doubtRow(doubts.UnstatedLease, everyClass,
 		"set `--lease`",
 		"Two clients hold a lock in a history file that mentions a lease, and `--lease` is not set."),
 	doubtRow(doubts.UncertainMeaning, everyClass,
 		"state in the history what each result means",
-		"The violation rests on a part of a result whose meaning a history file does not state, "+
-			"or on a read that may not be final."),
+		"A history file does not state what a result means or whether a read is final, and the violation depends "+
+			"on that."),
 	doubtRow(doubts.DisturbedWitness, onlySafety,
 		"settle the exit or the loss of that node first",
-		"A node exited, or lost its host or its data, before its "+
-			"statuses had confirmed a suspicion."),
+		"The statuses of some nodes suggest a violation, but one of these nodes exited, or lost its host or data, "+
+			"before Capsize could confirm the violation."),
 	doubtRow(doubts.UncheckedIndexes, onlySafety,
 		"check `status.last` and `status.commit` with `checker conform`",
-		"Statuses have confirmed a suspicion, but the run could not test "+
-			"what their indexes mean."),
+		"The statuses show a violation, but the run could not test whether `status.last` and `status.commit` select "+
+			"the right indexes."),
 	doubtRow(doubts.UnknownVoters, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"add `members.list` to the system file",
 		"The finding depends on who votes, and the "+
 			"system may have changed its members by itself."),
 	doubtRow(doubts.UnknownQuorum, onlyLiveness,
 		"add `members.list` to the system file",
-		"Some nodes do not serve, but they may be no quorum, because the "+
-			"members have changed without a request."),
+		"Some nodes do not serve, but they may not form a quorum, because the members have changed without a request."),
 	doubtRow(doubts.UnrepeatedChange, onlySafety,
 		"name a field that may change in `local-fields`",
-		"An answer of an application "+
-			"changed in a failover, but not when that was repeated."),
+		"An application's answer changed in one failover, but stayed the same when Capsize repeated the failover."),
 	doubtRow(doubts.PossibleExpiry, onlySafety,
 		"run the test without the clock fault",
-		"The value of a change that may expire is missing after a clock fault."),
+		"A value is missing after a clock fault, and the application may have let that value expire."),
 	doubtRow(doubts.FullApplication, onlyLiveness,
 		"give that answer a rule with `means: refused`",
-		"A quorum has stored no new value, but neither does the healed "+
-			"application, which serves other changes."),
+		"A quorum has stored no new value, but the application may be full, because it rejects new values even after "+
+			"healing."),
 	doubtRow(doubts.UnprovenObservation, onlySafety,
 		"state `flexible-quorums` or `manages-members`, or run the rule again",
 		"A script saw what its rule forbids, but a "+
 			"late status, an incomplete cut or another kind of quorum may explain that."),
 	doubtRow(doubts.Mistake, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"correct the line that `mistake` in verdict.json names",
-		"The run has shown a wrong setup, "+
-			"and the finding depends on the part that is wrong."),
+		"The run has revealed a mistake in the setup, such as a wrong line in the system file, and the finding "+
+			"depends on that mistake."),
 	doubtRow(doubts.MistakenStart, onlyCrash,
 		"correct the line that `mistake` in verdict.json names",
-		"A node crashes after it was restarted or its membership was changed, "+
-			"and a wrong setup can have spoilt the commands for that."),
+		"A node crashes after a restart or a membership change, and a mistake in the setup may have given it a wrong "+
+			"command."),
 }
 
 // Description explains a row of the table to users.

@@ -55,25 +55,26 @@ type Matrix struct {
 	searched      *searchedSystem // replaces Tests; nil unless the matrix is from Searches
 }
 
-// Keep limits the disk space of nightly runs. The cleanup spares the runs that you have started yourself, and those
-// with a file called `keep`.
+// Keep limits the disk space of nightly runs. The cleanup spares the runs that you have started yourself, and every run
+// that has a file called `keep`.
 type Keep struct {
 	// Days is the age at which a valid run is reduced to its reports. The default is 7.
 	Days int `yaml:"days"`
-	// Total is the size above which runs are reduced or removed, valid and old ones first. The default is 50GiB.
+	// Total is the maximum size of all runs. Above it, runs are reduced to their reports or removed, beginning with
+	// valid and old runs. The default is 50GiB.
 	Total harness.Bytes `yaml:"total"`
 	// Nights is the number of nights that are kept. The default is 100.
 	Nights int `yaml:"nights"`
 }
 
-// entry is a part of the matrix. The tests of an entry are the product of its lists, and a missing list has the default
-// of a run.
+// entry is a part of the matrix. An entry has one test for each combination of the items in its lists. A missing list
+// stands for the default of `checker run`.
 type entry struct {
 	// Name is a suffix for the names of the tests.
 	Name string `yaml:"name"`
 	// Systems lists system files or built-in systems.
 	Systems []yaml.Node `yaml:"systems"`
-	// Versions lists their releases, such as `installed` or `v3.5.21`.
+	// Versions lists releases of the systems, such as `installed` or `v3.5.21`.
 	Versions []yaml.Node `yaml:"versions"`
 	// Workloads lists workloads.
 	Workloads []yaml.Node `yaml:"workloads"`
@@ -89,7 +90,7 @@ type entry struct {
 	Expect results.Expected `yaml:"expect"`
 	// Within is the time in which an expected violation must be found. The default is 5m.
 	Within time.Duration `yaml:"within"`
-	// Explore is the budget of a search that replaces the single run.
+	// Explore turns each test into a search with this budget, instead of a single run.
 	Explore time.Duration `yaml:"explore"`
 	// Except lists combinations to leave out.
 	Except []exception `yaml:"except"`

@@ -44,8 +44,7 @@ func (ChangeClock) About() About {
 	}
 	return About{
 		Name: "clock", Group: clocks, Effect: histories.FaultEffect{ChangesProcessClock: true},
-		Meaning: "changes the clocks that the process reads, and no other process: a clock that was set, drifts, or " +
-			"stands still",
+		Meaning: "makes the clocks of the process jump, drift or stand still, without affecting other processes",
 		Params: []schedule.Param{
 			{
 				Name: "kind", Default: jump, Allowed: []string{jump, freezeClock, ClockRate, ClockStrobe},

@@ -96,7 +96,7 @@ var diskParams = []schedule.Param{
 func (FailDisk) About() About {
 	return About{
 		Name: "disk", Group: disks, Effect: histories.FaultEffect{SlowsStorage: true, DisturbsDisk: true},
-		Meaning: "makes the disk with the data of the process fail, or slow. Healing restarts a process that exits " +
+		Meaning: "makes the disk that holds the node's data fail or slow down. Healing restarts a process that exits " +
 			"because of it",
 		Params:             diskParams,
 		NeedsInVirtualTime: needs(faultspec.Disks, faultspec.DataDirectory), NeedsProcess: true,
@@ -243,9 +243,9 @@ func (KillAtWrite) About() About {
 		Effect: histories.FaultEffect{
 			Process: histories.ProcessEnded, TakesLeader: true, Silences: true, WaitsForWrite: true,
 		},
-		Meaning: "kills the process at a certain point of its writes: when it calls its Nth fsync, before that has an " +
-			"effect, at its Nth write, or with the write that would reach a number of bytes; " +
-			"then the power fails, unless lost is none. The process is restarted at the end",
+		Meaning: "kills the process at a chosen fsync or write, and by default cuts the power too. The process dies " +
+			"before its Nth fsync has an effect, at its Nth write, or at the write that would reach a number of " +
+			"bytes. With lost=none the power stays on. The process is restarted at the end",
 		Params: []schedule.Param{
 			{
 				Name: "fsyncs", Kind: Count, Default: "1", Least: "0", Most: "1000000000",
@@ -308,8 +308,8 @@ func (DamageFiles) About() About {
 	return About{
 		Name: "file", Group: disks,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, ChangesFiles: true},
-		Meaning: "kills the process, changes its files, and restarts it: bit rot, or a backup that was restored. " +
-			"A process that refuses to run gets its files back at the end, and is restarted",
+		Meaning: "kills the process, damages its files, and restarts it, as after bit rot or the restore of an old " +
+			"backup. A process that refuses to run gets its files back at the end, and is restarted",
 		Params: []schedule.Param{
 			{
 				Name: "kind", Default: faultspec.DamageFlip,

@@ -43,8 +43,8 @@ type restoreBackup struct{}
 
 func (restoreBackup) About() About {
 	about := emergency("restore", schedule.Restores, "the node of which the backup is taken")
-	about.Meaning = "pauses the clients, takes a backup, and kills all nodes. At the end their data is removed, the " +
-		"cluster is restored from the backup, and the clients continue"
+	about.Meaning = "restores the whole cluster from a backup. It pauses the clients, takes the backup, and kills " +
+		"all nodes. At the end their data is removed, the cluster is restored from the backup, and the clients continue"
 	return about
 }
 
@@ -55,8 +55,9 @@ type rebuildCluster struct{}
 func (rebuildCluster) About() About {
 	about := emergency("rebuild", schedule.Rebuilds, "the survivor")
 	about.Effect.Rejoins = true
-	about.Meaning = "pauses the clients, and kills all nodes but one. At the end the survivor is restarted as the only " +
-		"member, the clients continue, and the other nodes join without data"
+	about.Meaning = "rebuilds the cluster from one surviving node. It pauses the clients, and kills all other nodes. " +
+		"At the end the survivor is restarted as the only member, the clients continue, and the other nodes join " +
+		"without data"
 	return about
 }
 

@@ -23,22 +23,22 @@ var (
 
 	shrinkGroup = replicaChange{
 		name: "shrink-group", target: Follower, params: []schedule.Param{replicaCount},
-		meaning: "removes a replica of the step's Raft group, that of the target if it has one. At the end the group " +
-			"grows again",
+		meaning: "removes a replica from the step's Raft group, preferably the replica on the target node. At the " +
+			"end the group grows again",
 		cards: []schedule.StepTemplate{
 			template(Follower, nil, 3, 3), template(Leader, nil, 3, 3), template(Follower, twoReplicas, 3, 5),
 		},
 	}
 	growGroup = replicaChange{
 		name: "grow-group", target: One, params: []schedule.Param{replicaCount},
-		meaning: "adds a replica to the step's Raft group, on the target if it has none. A group that is on all nodes " +
-			"shrinks first. At the end the group has its former members",
+		meaning: "adds a replica to the step's Raft group, preferably on the target node. A group that is on all " +
+			"nodes shrinks first. At the end the group has its former members",
 		cards: []schedule.StepTemplate{template(One, nil, 3, 3), template(One, twoReplicas, 3, 5)},
 	}
 	moveGroup = replicaChange{
 		name: "move-group", target: Follower,
-		meaning: "moves a replica of the step's Raft group, that of the target if it has one, to another node. A group " +
-			"that is on all nodes shrinks first. At the end the group has its former members",
+		meaning: "moves a replica of the step's Raft group to another node, preferably away from the target node. A " +
+			"group that is on all nodes shrinks first. At the end the group has its former members",
 		params: []schedule.Param{replicaCount, {
 			Name: "first", Default: "add", Allowed: []string{"add", "remove"},
 			Meaning: "whether the new replica is added first, or the old one is removed first, which takes three voters",
@@ -74,8 +74,8 @@ func (recreateGroup) About() About {
 	abilities := needs(schedule.GroupDeletion, schedule.Membership)
 	return About{
 		Name: "recreate-group", Group: members,
-		Meaning: "writes to a Raft group that no workload uses, and deletes it. At the end the group is created again " +
-			"under the same name, and must be empty. The target gets the requests first",
+		Meaning: "deletes a Raft group that no workload uses, and creates it again at the end. It writes to the " +
+			"group first, and the new group of the same name must be empty. The target gets the requests first",
 		Target: schedule.Always(One),
 		Needs:  abilities, NeedsInVirtualTime: abilities,
 		Cards: []schedule.StepTemplate{template(One, nil, 3, 1)},

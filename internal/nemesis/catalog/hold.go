@@ -17,9 +17,9 @@ const HoldName = "hold"
 func (Hold) About() About {
 	return About{
 		Name: HoldName, Group: HoldName, Effect: histories.FaultEffect{Links: true}, EndsAtElection: true,
-		Meaning: "holds the messages of the target and the requests of its clients, and releases all of them just after " +
-			"the next election, so that old messages meet new requests. A step with until ends at that event instead. " +
-			"No message is held for more than a minute",
+		Meaning: "delays the target's messages and its clients' requests until just after the next election. It " +
+			"releases them together, so that old messages meet new requests. A step with until ends at that event " +
+			"instead. No message is held for more than a minute",
 		Params: []schedule.Param{
 			{
 				Name: "direction", Default: bothWays, Allowed: []string{bothWays, outgoing, incoming},

@@ -93,8 +93,8 @@ type addMember struct{}
 func (addMember) About() About {
 	return About{
 		Name: "add", Group: members, Effect: histories.FaultEffect{Rejoins: true},
-		Meaning: "adds a node, without data and under load, that an active step of the fault remove has removed. At the " +
-			"end it is removed again, or stays if that step has ended before",
+		Meaning: "brings back a node that the fault `remove` is keeping out of the cluster. The node joins without " +
+			"data, under load. At the end it is removed again, or stays if that step has ended before",
 		Params: []schedule.Param{
 			{
 				Name: "as", Default: AsVoter, Allowed: []string{AsVoter, asLearner},
@@ -133,7 +133,7 @@ type demoteMember struct{}
 func (demoteMember) About() About {
 	return About{
 		Name: "demote", Group: members, Effect: histories.FaultEffect{TakesLeader: true},
-		Meaning: "takes the vote of the node, which stays a learner. At the end it is promoted",
+		Meaning: "turns a voter into a learner. At the end it is promoted",
 		Params:  []schedule.Param{minVoters},
 		Target:  schedule.Always(Spare),
 		Needs:   needsDemoted, NeedsInVirtualTime: needsDemoted,
@@ -154,8 +154,8 @@ type promoteMember struct{}
 func (promoteMember) About() About {
 	return About{
 		Name: "promote", Group: members,
-		Meaning: "promotes a node, under load, that is a learner because of an active step of the fault demote or add. At " +
-			"the end it is a learner again, or stays a voter if that step has ended before",
+		Meaning: "promotes a node that the fault `demote` or `add` is keeping as a learner. The clients continue " +
+			"meanwhile. At the end the node is a learner again, or stays a voter if that step has ended before",
 		Params: []schedule.Param{minVoters, giveUpAfter},
 		Target: schedule.Always(Learner),
 		Needs:  needsPromoted, NeedsInVirtualTime: needsPromoted,
@@ -172,8 +172,8 @@ func (replaceMember) About() About {
 	return About{
 		Name: "replace", Group: members,
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded, TakesLeader: true, Rejoins: true},
-		Meaning: "kills the node, moves its data away, and replaces it by a new voter of the same name in one joint " +
-			"change: a machine that was replaced correctly",
+		Meaning: "replaces the node by an empty voter of the same name in one joint change, like a machine that was " +
+			"replaced correctly. The old node is killed first, and its data is moved away",
 		Params: []schedule.Param{minVoters},
 		Target: schedule.Always(Spare),
 		Needs:  needsJoint, NeedsInVirtualTime: withData(needsJoint),
@@ -214,7 +214,7 @@ func (churnMembers) About() About {
 	return About{
 		Name: "churn", Group: members,
 		Effect:  histories.FaultEffect{Process: histories.ProcessEnded, Rejoins: true}, // the leader may be the last target
-		Meaning: "removes one target after the other, each of which joins again without data, for as long as the step lasts",
+		Meaning: "removes the targets in turn and lets each join again without data, for as long as the step lasts",
 		Params: []schedule.Param{minVoters, {
 			Name: "out", Kind: Duration, Default: "200ms", Least: "0s", Most: "10m",
 			Meaning: "how long each node stays removed",
@@ -245,9 +245,9 @@ func (Upgrade) About() About {
 	return About{
 		Name: "upgrade", Group: "upgrade",
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
-		Meaning: "ends one target after the other (SIGTERM), starts it in another release with the same " +
-			"data, and waits until it serves. The step lasts until all targets were upgraded, or longer. At its end they " +
-			"return to the first release in the same way",
+		Meaning: "restarts the targets in turn in another release, with the same data. It ends each target " +
+			"(SIGTERM), starts it, and waits until it serves. The step lasts until all targets were upgraded, or " +
+			"longer. At its end they return to the first release in the same way",
 		Params: []schedule.Param{
 			{
 				Name: "to", Kind: Text,

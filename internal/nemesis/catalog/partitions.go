@@ -78,8 +78,8 @@ func (Partition) About() About {
 		Name: "partition", Group: "partition",
 		Effect:        histories.FaultEffect{Links: true, CutsLinks: true, TakesLeader: true},
 		OnlyTakesAway: func(p schedule.Params) bool { return p.Is("kind", "isolate") },
-		Meaning: "drops or holds what some nodes send to others, without a reset, like a broken switch. It covers IPv4 " +
-			"and IPv6",
+		Meaning: "drops or holds the traffic between some nodes without resetting their connections, like a broken " +
+			"switch. It covers IPv4 and IPv6",
 		Params: []schedule.Param{
 			{Name: "kind", Default: halves, Allowed: names, Meaning: strings.Join(meanings, "; ")},
 			{

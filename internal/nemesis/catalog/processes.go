@@ -26,7 +26,8 @@ type Kill struct{}
 func (Kill) About() About {
 	return About{
 		Name: "kill", Group: "kill", Effect: staysDown, Crashes: true, OnlyTakesAway: schedule.Always(true),
-		Meaning:            "kills the process (SIGKILL) and restarts it at the end: what it had not written is lost",
+		Meaning: "kills the process (SIGKILL) and restarts it at the end, so the process loses whatever " +
+			"it had only in memory",
 		NeedsInVirtualTime: needs(),
 		Target:             schedule.Always(One),
 		Cards: []schedule.StepTemplate{
@@ -92,8 +93,8 @@ func (RollingRestart) About() About {
 	return About{
 		Name: "rolling-restart", Group: "kill",
 		Effect: histories.FaultEffect{Process: histories.ProcessEnded}, // the leader may be the last target
-		Meaning: "ends one target after the other, restarts it, and waits until it serves, for as long as the step lasts: " +
-			"a rolling upgrade",
+		Meaning: "restarts the targets in turn, and waits until each serves again, like a rolling upgrade. It " +
+			"continues for as long as the step lasts",
 		Params: []schedule.Param{
 			{Name: "signal", Default: "term", Allowed: []string{"term", "kill"}, Meaning: "how each process is ended"},
 			{

@@ -14,41 +14,44 @@ var scenarios = []schedule.Scenario{
 		Name: "divergent-logs", Faults: []string{"partition"}, Round: divergentLogs,
 		Meaning: "isolates one minority after the other, together with the clients. A leader there appends a long " +
 			"uncommitted tail, and often returns while its successor is isolated",
-		Finds: "votes for a stale log, unchecked appends, snapshots over a conflicting log",
+		Finds: "votes for a candidate with a stale log, appends without the consistency check, and mistakes when a " +
+			"snapshot replaces a conflicting log",
 	},
 	{
 		Name: "idle-rejoin", Faults: []string{"partition", "kill"}, Round: idleRejoin,
 		Meaning: "isolates the leader together with the clients, and kills it. The old leader returns with an uncommitted " +
 			"tail to an idle successor, which is only a few entries ahead. Sometimes all nodes restart then",
-		Finds: "mistakes at the first entry of a compacted log, snapshots over a longer conflicting log",
+		Finds: "mistakes at the first entry of a compacted log, and mistakes when a snapshot replaces a longer, " +
+			"conflicting log",
 	},
 	{
 		Name: "stale-leader", Faults: []string{"partition", "pause"}, Round: staleLeader,
 		Meaning: "isolates and pauses the leader. The old leader resumes after its successor is isolated, and hears only " +
 			"from followers",
-		Finds: "stale reads, a leader that ignores a higher term",
+		Finds: "stale reads, and a leader that ignores a higher term",
 	},
 	{
 		Name: "broken-catch-up", Faults: []string{"packet"}, Round: brokenCatchUp,
 		Meaning: "resets the connections of a follower over and over, while the leader stays",
-		Finds:   "lost appends and snapshots that are never sent again, repeated appends that truncate",
+		Finds: "a leader that never resends a lost append or snapshot, and a follower that truncates its log at a " +
+			"repeated append",
 	},
 	{
 		Name: "short-lives", Faults: []string{"packet", "crash-loop"}, Round: shortLives,
 		Meaning: "delays the packets to a node during a crash loop. The node sends requests, and receives " +
 			"their results after its next start",
-		Finds: "numbers of requests and reads that repeat after a restart",
+		Finds: "a node that reuses the IDs of its requests or reads after a restart",
 	},
 	{
 		Name: "split-learner", Faults: []string{"demote", "partition"}, Round: splitLearner,
 		Meaning: "demotes a node, and cuts the learner off with half of the voters. The promotion often begins during " +
 			"a partition",
-		Finds: "quorums that count learners, or half of the voters",
+		Finds: "quorums that count a learner, and quorums of only half of the voters",
 	},
 	{
 		Name: "crash-points", Faults: []string{"kill-at"}, Round: crashPoints,
 		Meaning: "cuts the power of one node or of a majority at a random fsync, over and over",
-		Finds:   "missing fsyncs, a wrong order of writes, renames and removals",
+		Finds:   "missing fsyncs, and files that are written, renamed or removed in the wrong order",
 	},
 	{
 		Name: "idle-election", Faults: []string{"partition"}, Round: idleElection, Last: true,

@@ -14,19 +14,20 @@ type Declared struct {
 	// NeverLead lists the nodes that vote but never campaign, such as the witness `[n3]`. A quorum that needs one of them
 	// does not have to serve.
 	NeverLead []string `yaml:"never-lead,omitempty"`
-	// ManagesMembers is true if the system promotes, demotes or removes nodes by itself, and false if its members change
-	// only on request. Without the key, a finding that such a change may explain is unknown.
+	// ManagesMembers is true if the system promotes, demotes or removes nodes by itself. It is false if the members
+	// change only on request. Without the key, the run is unknown if an automatic change of the members may explain a
+	// finding.
 	ManagesMembers *bool `yaml:"manages-members,omitempty"`
-	// FlexibleQuorums is true if commits or elections need other quorums than majorities. Nothing that counts majorities
-	// is checked then.
+	// FlexibleQuorums is true if commits or elections need other quorums than majorities. Capsize then skips the checks
+	// that count majorities.
 	FlexibleQuorums bool `yaml:"flexible-quorums,omitempty"`
-	// Survives lists what the system promises to survive although Raft does not demand it, and searches test only that.
-	// `late-node`, `early-partition` and `early-crash` disturb the first start. `unresolved-names` hides the peers'
-	// names, `empty-node` deletes one node's data, and `stalled-disk` blocks the leader's disk. `interrupted-change`
-	// promises that a joint configuration ends by itself.
+	// Survives lists situations that the system promises to survive, although Raft does not demand it. A search tests
+	// such a situation only if it is listed. `late-node`, `early-partition` and `early-crash` disturb the first start.
+	// `unresolved-names` hides the peers' names, `empty-node` deletes one node's data, and `stalled-disk` blocks the
+	// leader's disk. `interrupted-change` promises that a joint configuration ends by itself.
 	Survives []string `yaml:"survives,omitempty"`
 	// RemovesDuplicates is true if the server applies each request ID once, and answers a duplicate with the first
-	// result. Clients then repeat an indeterminate change that sends `.Request`.
+	// result. Clients then retry a change whose result is unknown, if its request contains `.Request`.
 	RemovesDuplicates bool `yaml:"removes-duplicates,omitempty"`
 	// DiskErrorsNeedRestart is true if a node that has met a full disk or a failed write may refuse to go on until an
 	// operator restarts it. Healing then restarts it. Without the key, such a node must exit or rejoin by itself.

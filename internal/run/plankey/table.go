@@ -5,7 +5,7 @@ var (
 	TimeLimit = add("time-limit", RunGroup, InProgram|ExcludesScripts|Searched,
 		"how long the clients run")
 	Overtime = add("overtime", RunGroup, InProgram,
-		"how long the clients continue after the time limit while no write succeeds")
+		"maximum extra time after the time limit, in which the clients continue until a write succeeds")
 	Seed = add("seed", RunGroup, InProgram, "random seed; 0 chooses one")
 	Name = add("name", RunGroup, InProgram,
 		"name of the test, and of its directory in --runs (default <system>-<workload>)")
@@ -18,7 +18,7 @@ var (
 		"release of the system to build, such as v3.5.2, or a directory with its Go source (default: the installed one)")
 	SystemFile = add("system-file", SystemGroup, InProgram, "system file; the same as --system FILE")
 	Settings   = add("settings", SystemGroup, InProgram,
-		"values for the system's own settings, NAME=VALUE, separated by commas (vary in a system file)")
+		"values for the settings that a system file lists under vary, as NAME=VALUE, separated by commas")
 	NodeBinary = add("node-binary", SystemGroup, onlyReal,
 		"program of the nodes (default: the installed one, or Capsize's reference node)")
 	NodeArgs = add("node-args", SystemGroup, InProgram,
@@ -47,11 +47,11 @@ var (
 	SSHConfig = add("ssh-config", ClusterGroup, onlyReal,
 		"ssh: configuration file of OpenSSH, or none; default: ~/.ssh/config")
 	ProbePort = add("probe-port", ClusterGroup, onlyReal,
-		"all but local: port of the probes between the nodes: UDP, or TCP where UDP is blocked")
+		"all clusters but local: port on which Capsize probes the links between the nodes, by UDP or else TCP")
 	KubeContext = add("kube-context", ClusterGroup, onlyReal,
 		"kubernetes: context of kubectl (default: the current one)")
 	KubeNamespace = add("kube-namespace", ClusterGroup, onlyReal,
-		"kubernetes: namespace (default: that of the context)")
+		"kubernetes: namespace (default: the context's namespace)")
 	KubePrivileges = add("kube-privileges", ClusterGroup, onlyReal,
 		"kubernetes: highest privileges of pods: restricted, network or privileged (default: network, and privileged for"+
 			" disk faults)")
@@ -75,7 +75,7 @@ var (
 	OpsPerKey = add("ops-per-key", ClientGroup, InProgram,
 		"operations on a key before a new key replaces it")
 	OpTimeout = add("op-timeout", ClientGroup, InProgram|Searched,
-		"timeout of an operation; its result is then indeterminate. A final read has at least 1s")
+		"time after which a client gives up an operation, whose result is then unknown; at least 1s for a final read")
 	Consistency = add("consistency", ClientGroup, InProgram,
 		"consistency model that the system promises, such as read-committed (default: the strictest of the workload)")
 	KeyDistribution = add("key-distribution", ClientGroup, InProgram,
@@ -88,7 +88,8 @@ var (
 	Idle    = add("idle", ClientGroup, InProgram,
 		"all clients pause from time to time, for at most this long; 0 for no pauses")
 	ExtraClients = add("extra-clients", ClientGroup, InProgram,
-		"register workloads: add clients that go on while others wait (default without --concurrency)")
+		"register workloads: add clients that keep sending while the others wait for answers (on by default unless "+
+			"you set --concurrency)")
 
 	Nemesis = add("nemesis", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts|Searched,
 		"fault groups, faults or scenarios to inject, separated by commas (see checker faults), or all, or none")
@@ -97,8 +98,8 @@ var (
 	NemesisOverlap = add("nemesis-overlap", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts|Searched,
 		"maximum number of active faults, not counting the steps of scenarios")
 	Stagger = add("stagger", FaultGroup, InProgram,
-		"let each entry of --nemesis first happen alone, if the time limit leaves a second for each (default in run and "+
-			"compare if you name several)")
+		"inject each entry of --nemesis alone before combining them; needs a second of the time limit per entry (on "+
+			"by default in run and compare if you name several entries)")
 	Swarm = add("swarm", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts,
 		"use only a random subset of the faults, parameters and targets, at a random interval")
 	OutageLimit = add("outage-limit", FaultGroup, InProgram,
@@ -108,11 +109,10 @@ var (
 	OptionalFaults = add("optional-faults", FaultGroup, InProgram,
 		"entries of --nemesis to skip if they are not supported, instead of refusing the run; or none")
 	UpgradeTo = add("upgrade-to", FaultGroup, ExcludesScripts,
-		"release, or path of a program, to which the fault upgrade moves the nodes one after the other; adds that fault "+
-			"to --nemesis")
+		"upgrade the nodes in turn to this release or program; adds the fault upgrade to --nemesis")
 	StrictNames = add("strict-names", FaultGroup, InProgram,
-		"a power failure also undoes file names whose directory was not synced, as POSIX allows; by default it loses "+
-			"only what ext4 can lose")
+		"let a power failure also undo the creation, renaming or removal of a file whose directory was not synced, "+
+			"as POSIX allows; by default a power failure loses only what ext4 can lose")
 
 	StopOnViolation = add("stop-on-violation", CheckGroup, onlyReal,
 		"stop the run at the first violation that is detected while it runs")
@@ -121,7 +121,7 @@ var (
 	RecoveryLimit = add("recovery-limit", CheckGroup, InProgram|Searched,
 		"maximum time until every node serves requests after all faults are healed")
 	ServeWithin = add("serve-within", CheckGroup, InProgram,
-		"maximum time until an operation succeeds while faults leave a connected quorum; none turns the check off "+
+		"time within which a connected quorum must serve during faults; none turns the check off "+
 			"(default: the system's)")
 	ElectionLimit = add("election-limit", CheckGroup, InProgram|Searched,
 		"maximum time in which a connected quorum has no leader and begins no term; none also allows any number of "+
@@ -132,7 +132,7 @@ var (
 		"regular expression of log lines that make a run invalid, in addition to panics")
 	LogIgnore     = add("log-ignore", CheckGroup, InProgram, "regular expression of log lines to ignore")
 	ProbeEachNode = add("probe-each-node", CheckGroup, onlyReal,
-		"after healing, demand a write while each node in turn leads or is stopped")
+		"after healing, make each node in turn the leader or stop it, and demand that a write succeeds each time")
 	ProbeFaults = add("probe-faults", CheckGroup, InProgram,
 		"after healing, look for latent damage with these faults: pause, kill, partition, transfer, demote and limits")
 	CheckTimeout = add("check-timeout", CheckGroup, InProgram|Searched, "time limit of the checkers")
@@ -141,11 +141,11 @@ var (
 		"known bugs to accept, separated by commas: shipped (the open bugs of a built-in system or library), or "+
 			"a YAML file with a list of entries")
 	IgnoreIndexes = add("ignore-indexes", CheckGroup, InProgram,
-		"do not check last and commit in the statuses; by default a search sets this if they prove unreliable")
+		"do not check the indexes status.last and status.commit; a search sets this by itself if they prove unreliable")
 	LibrarySnapshots = add("library-snapshots", CheckGroup, InProgram,
 		"in virtual time, let hashicorp/raft or dragonboat take a snapshot after this many entries, and compare the state "+
 			"machines; by default a search sets this in most tests")
 	RequireComplete = add("require-complete", CheckGroup, InProgram,
-		"let Porcupine confirm all keys of a large history; --require-complete=false instead accepts a check that has "+
-			"found no violation but has not proven the model, which is otherwise unknown")
+		"if true, Porcupine confirms all keys of a large history. If false, a check passes when it finds no "+
+			"violation, even without proof that there is none. If not set, such a check is unknown")
 )

@@ -7,75 +7,81 @@ var CheckerTopics = []Topic{
 		{"one-vote-a-term", "No node logs votes for two candidates of a term."},
 		{"state-machine-safety", "All nodes log the same digest for an index."},
 		{"raft-invariants", "Raft's invariants hold in the traces, and reported terms never decrease."},
-		{"statuses", "The indexes `last` and `commit` show no commit without a majority, no dropped entry, and no " +
-			"leader without a vote. If the complete traces of all nodes satisfy an invariant, Capsize ignores statuses " +
-			"that seem to violate it."},
+		{"statuses", "The reported indexes `last` and `commit` agree with Raft. No entry is committed without a " +
+			"majority or dropped afterwards, and only a voter becomes leader. If the complete traces of all nodes " +
+			"satisfy an invariant, Capsize ignores statuses that seem to violate it."},
 		{"fsyncs", "The reference node reports an entry as durable only after an fsync."},
 		{"state-agreement", "After healing, nodes that have applied the same entries have the same state."},
 		{"state-machines", "With `--library-snapshots`, the state machines do not diverge."},
 		{"exits", "No process exits unexpectedly."},
-		{"logs", "No log shows a crash of Go, C, C++, Rust, Java, Python, Erlang, .NET or Zig, a sanitizer's " +
-			"report, or a match of `--log-pattern`."},
-		{"assertions", "The assertions of an Antithesis SDK hold. One that is never reached is only listed, " +
-			"which in Go needs `antithesis-go-instrumentor`."},
+		{"logs", "No log shows a crash, a sanitizer's report, or a match of `--log-pattern`. Capsize recognizes the " +
+			"crashes of Go, C, C++, Rust, Java, Python, Erlang, .NET and Zig."},
+		{"assertions", "The assertions of an Antithesis SDK hold. An assertion that is never reached is listed, but " +
+			"is no violation. In Go, that list needs `antithesis-go-instrumentor`."},
 		{"script", "The script of a rule has reached its situation, and has seen nothing that the rule forbids."},
 		{"process", "In a Go test, no node ends the process that all nodes share."},
 		{"stops", "In a Go test, each node stops when it is asked to."},
 	}},
 	{"Of the cluster's service", []Description{
 		{"liveness", "Every node answers within `--recovery-limit` after healing."},
-		{"writes-after-healing", "The healed cluster accepts a write, also to each key that had failed, within the " +
-			"longer of `--recovery-limit` and `--serve-within`."},
-		{"quorum-serves", "While faults leave a connected majority, it serves within `--serve-within`. Only a fault " +
-			"that lasts longer is judged. The default is 15 s for `raftnode` and `etcd`, and 30 s for most systems."},
-		{"progress", "Every follower catches up with the healed cluster. With `--probe-faults`, a quorum that " +
-			"depends on each node in turn accepts a write."},
-		{"membership", "The members are those that were requested, learners catch up, and a deleted group leaves no " +
-			"value behind."},
+		{"writes-after-healing", "The healed cluster accepts writes, including a write to each key whose writes had " +
+			"failed. The deadline is `--recovery-limit` or `--serve-within`, whichever is longer."},
+		{"quorum-serves", "A majority that stays connected during faults serves within `--serve-within`. Only a " +
+			"fault that lasts longer than this limit is judged. The default limit is 15 s for `raftnode` and `etcd`, " +
+			"and 30 s for most systems."},
+		{"progress", "Every follower catches up with the healed cluster. With `--probe-faults`, Capsize makes each " +
+			"node in turn necessary for a quorum, and a write must succeed each time."},
+		{"membership", "The cluster has the members that Capsize has requested. Learners catch up. A deleted Raft " +
+			"group leaves no value behind."},
 		{"shutdown", "With `stop.within`, a node exits when it is asked to."},
-		{"one-cluster", "After faults of the first start, or the return of an empty node, all nodes belong to one cluster."},
-		{"preload", "Every node returns all values of `--preload`, which may have 8 GiB."},
-		{"limits", "With `--probe-faults limits`, requests at the declared limits work, and larger ones take effect " +
-			"completely or not at all."},
+		{"one-cluster", "All nodes belong to one cluster, even after faults during the first start, or after a node " +
+			"returns without data."},
+		{"preload", "Every node returns all the data that `--preload` has written. The maximum is 8 GiB."},
+		{"limits", "With `--probe-faults limits`, requests of the largest declared size, such as `max-value-size`, " +
+			"succeed. Larger requests take effect completely or not at all."},
 		{"restore-and-rebuild", "After a restore or a rebuild, the cluster serves and has the last write."},
 	}},
 	{"Of the clients' answers", []Description{
 		{"linearizability", "The operations on each key are linearizable, or satisfy `--consistency`. Porcupine " +
-			"confirms violations, and the valid registers of up to 20,000 operations."},
+			"gives a second opinion on violations. It also checks up to 20,000 operations on registers that Capsize " +
+			"has found valid."},
 		{"transactions", "The transactions are strictly serializable, or satisfy `--consistency`."},
-		{"sessions", "Each client reads its own writes, and never an older revision than before."},
+		{"sessions", "Each client reads its own writes, and never reads an older revision than it has read before."},
 		{"revisions", "Each revision of a key has one value, and each value one revision. A value may have several " +
 			"revisions if a client program has sent its write again."},
-		{"elements", "Each acknowledged element is present at the end or was removed once, and no other appears."},
+		{"elements", "Each acknowledged element of a set or queue is present at the end, or was removed once. No " +
+			"element appears that nobody has added."},
 		{"fencing", "The fencing tokens of a lock only increase."},
 		{"leases", "A lock never has two holders."},
 		{"lock-owners", "In another tool's history, only the owner releases a lock."},
 		{"bank-total", "Every read shows the same total."},
 		{"watch", "Every watcher gets each change of its keys exactly once and in order."},
 		{"unique-ids", "No identifier is returned twice."},
-		{"eventual-presence", "The last read of each node has every acknowledged element, and no read has a failed one."},
-		{"eventual-total", "The last read of each node returns the sum of the acknowledged additions, and of any " +
-			"indeterminate ones."},
+		{"eventual-presence", "The last read of each node has every acknowledged element. No read has an element " +
+			"whose addition failed."},
+		{"eventual-total", "The last read of each node returns the sum of the acknowledged additions. The sum may " +
+			"also include additions whose result is unknown."},
 		{"kafka", "No acknowledged message is lost, repeated, skipped or reordered."},
 		{"echo", "An answer has the content of its request."},
 		{"answers", "No failover changes an application's answer."},
 		{"pairs", "An application's reads show each acknowledged change."},
-		{"applied-twice", "They show no change more often than it was sent."},
+		{"applied-twice", "An application's reads show no change more often than it was sent."},
 	}},
-	{"Of the test itself, which at worst make it unknown", []Description{
-		{"completeness", "No check has left anything out."},
-		{"set-aside", "No observation was set aside on a guess."},
+	{"Of the test itself (never worse than unknown)", []Description{
+		{"completeness", "Every check was carried out in full."},
+		{"set-aside", "Capsize has not ignored a suspicious answer, value or exit merely because of a guess."},
 		{"errors", "Clients get only documented errors, lost connections and timeouts."},
 		{"faults", "The faults took effect, and were healed."},
 		{"injections", "In a Go test, some fault took effect."},
 		{"coverage", "The faults under the schedule's `coverage` took effect."},
 		{"statistics", "Enough operations succeeded."},
-		{"demands", "This build knows everything that the run's checks have demanded of the cluster."},
-		{"integrity", "No file was damaged after the run."},
+		{"demands", "This version of Capsize can judge every requirement that the run has recorded."},
+		{"integrity", "No file in the run directory was damaged after the run."},
 		{"completions", "In a history file, each completion states the same change as its invocation."},
-		{"final-reads", "In a history file, the reads that may be final miss nothing."},
-		{"availability", "It measures when the cluster served, and how fast it recovered."},
-		{"messages", "It counts the messages of Maelstrom's nodes."},
-		{"clocks", "It measures the offset of each node's clock."},
+		{"final-reads", "In a history file, no element is missing from the last reads, which may be meant as " +
+			"final reads."},
+		{"availability", "This checker measures when the cluster served, and how fast it recovered."},
+		{"messages", "This checker counts the messages of Maelstrom's nodes."},
+		{"clocks", "This checker measures the offset of each node's clock."},
 	}},
 }

@@ -32,14 +32,14 @@ type need struct {
 var needs = []need{
 	{
 		name: rundir.NeedFormed,
-		demand: "Before the first fault, every node answered, and was a voter if the system lists its members. Otherwise " +
-			"the verdict is `harness failed`. A minority may remain learners after `--ready-limit`, but then counts " +
-			"for no quorum.",
+		demand: "Before the first fault, every node answered. If the system lists its members, every node was also a " +
+			"voter. Otherwise the verdict is `harness failed`. As an exception, a minority of the nodes may still be " +
+			"learners after `--ready-limit`.",
 		lack: (*trial).unformed, title: "The cluster did not form",
 	},
 	{
 		name: rundir.NeedOperations, checker: new(statistics.Stats).Name(),
-		demand: "At least `--min-ok` operations succeeded, and not only reads.",
+		demand: "At least `--min-ok` operations succeeded, and some of them were writes.",
 	},
 	{
 		name: rundir.NeedFaults, checker: new(coverage.Faults).Name(),
@@ -47,32 +47,33 @@ var needs = []need{
 	},
 	{
 		name: rundir.NeedAfterFault,
-		demand: "A write and a read succeeded after the first fault began. A real run waits for that write for up to " +
-			"`--recovery-limit` beyond its time limit. If the fault began in the last 3 s, the write after healing " +
-			"counts too.",
+		demand: "A write and a read succeeded after the first fault began. To get that write, a run in real time may " +
+			"exceed its time limit by `--recovery-limit`. If the fault began in the last 3 s, a write after healing " +
+			"is enough.",
 		lack: (*trial).untestedFaults, title: "Too little succeeded after the first fault",
 	},
 	{
 		name: rundir.NeedRecovery, checker: new(service.Liveness).Name(),
-		demand: "After healing, each node answered as well as a healthy node in its role does.",
-		lack:   (*trial).unrecovered, title: "A node answers worse than the others after healing",
+		demand: "After healing, each node gave the answers that a healthy node in the same role gives. For example, " +
+			"no follower kept returning an error of its own.",
+		lack: (*trial).unrecovered, title: "A node answers worse than the others after healing",
 	},
 	{
 		name: rundir.NeedAnswerRules,
-		demand: "Without an active fault, every answer with the status 2xx or 404 matched a rule of the system file. A 404 " +
-			"to a read needs a rule during faults too.",
+		demand: "Without an active fault, every answer with the status 2xx or 404 matched an entry of `answers` in " +
+			"the system file. A 404 to a read must match an entry during faults too.",
 		lack: (*trial).unmatchedResults, title: "Answers match no rule of the system file",
 	},
 	{
 		name: rundir.NeedErrorRules,
-		demand: "Without an active fault, at most ten other answers, or 1 % of all, matched no rule. If no request " +
-			"succeeds for 0.1 s or more, the errors of that outage count as one.",
+		demand: "Without an active fault, nearly every error matched an entry of `answers`. Ten exceptions are " +
+			"allowed, or 1 % of all answers if that is more. All errors in an outage of 0.1 s or more count as one.",
 		lack: (*trial).unmatchedErrors, title: "Errors match no rule of the system file",
 	},
 	{
 		name: rundir.NeedSystemFile,
-		demand: "The revisions, traces and compare-and-swaps that the system file declares have appeared. Requests without " +
-			"an answer do not count.",
+		demand: "If the system file declares revisions, traces or compare-and-swaps, they appeared in the run. " +
+			"Requests without an answer do not count.",
 		lack:  func(t *trial) string { return doubtIn(t.declared) },
 		title: "The system file tests less than it says",
 	},

@@ -14,18 +14,18 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 )
 
-// OwnRequest is a request of an application, whose meaning Capsize does not know. Later requests with the same key can
-// use the values that a request keeps.
+// OwnRequest is a request of an application, whose meaning Capsize does not know. A request can save values with
+// `keep`, and later requests with the same key can use them.
 type OwnRequest struct {
 	SequenceStep `yaml:",inline"`
 	// Ignore lists the fields of a read's answer that may change in a failover, such as `term` or `jobs.*.age`.
 	Ignore []string `yaml:"ignore,omitempty"`
 	// Unordered is true if the arrays in a read's answer have no defined order.
 	Unordered bool `yaml:"unordered,omitempty"`
-	// ShownBy names the read that must keep showing each value of a change, or is `none`. By default, Capsize finds that
-	// out.
+	// ShownBy names the read that must keep returning each value that this change writes, or is `none`. By default,
+	// Capsize discovers that read by itself.
 	ShownBy string `yaml:"shown-by,omitempty"`
-	// Retention limits the promise of a change, for an application that drops old values on purpose.
+	// Retention says how long the values of this change must stay, for an application that drops old values on purpose.
 	Retention *Retention `yaml:"retention,omitempty"`
 	// Fresh is true if a read must show every change that was acknowledged before it began. That is the default if the
 	// file has `consistency: linearizable` and no registers.

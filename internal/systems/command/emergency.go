@@ -20,14 +20,14 @@ import (
 type Restore struct {
 	// Files lists tools that are copied only in runs with a restore. If one is missing, the fault is not supported.
 	Files []File `yaml:"files,omitempty"`
-	// Backup is a command or an operation of the client program that writes `.Backup`, or a request whose answer is the
-	// backup.
+	// Backup takes the backup. A command or the client program must write it to the file `.Backup`. For a request, the
+	// answer is the backup.
 	Backup *Call `yaml:"backup"`
 	// Prepare is a command that makes the data of each node from `.Backup`.
 	Prepare *Call `yaml:"prepare,omitempty"`
 	// Load is a call that loads the backup into the new cluster. A request without a body sends the backup.
 	Load *Call `yaml:"load,omitempty"`
-	// KeepsRevisions is true if the revisions continue from those in the backup.
+	// KeepsRevisions is true if the revisions continue from the last revision in the backup.
 	KeepsRevisions bool `yaml:"keeps-revisions,omitempty"`
 }
 
@@ -35,7 +35,7 @@ type Restore struct {
 type Rebuild struct {
 	// Prepare is a command that changes the files of the survivor while it is down.
 	Prepare *Call `yaml:"prepare,omitempty"`
-	// KeepsRevisions is true if the revisions continue from those of the survivor.
+	// KeepsRevisions is true if the revisions continue from the survivor's last revision.
 	KeepsRevisions bool `yaml:"keeps-revisions,omitempty"`
 }
 

@@ -17,10 +17,10 @@ import (
 
 // Fault is one of the system's own faults.
 type Fault struct {
-	// Inject makes the fault active on `.Node`. The values that it keeps last until Heal.
+	// Inject makes the fault active on `.Node`. The values that it saves with `keep` are available until Heal.
 	Inject *SequenceStep `yaml:"inject"`
-	// Heal ends the fault. It must succeed even if the fault is not active, because it also follows a failed
-	// injection and a restart.
+	// Heal ends the fault. It must succeed even if the fault is not active, because it also runs after a failed
+	// injection and after a restart.
 	Heal *Call `yaml:"heal"`
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// Step is a call that helps to form the cluster. Each step is repeated until it succeeds, and what it keeps lasts for
-// the whole run.
+// Step is a call that helps to form the cluster. Each step is repeated until it succeeds. The values that a step saves
+// with `keep` are available for the whole run.
 type Step struct {
 	// For chooses the nodes for which the step runs, one after the other: `first` (the default), `others` or `all`.
 	For string `yaml:"for"`
@@ -29,8 +29,8 @@ type Step struct {
 	Program bool `yaml:"program,omitempty"`
 	// On is the node that gets the request: `first` (the default), or `node` for the one that For has chosen.
 	On string `yaml:"on,omitempty"`
-	// Keep has selectors of the answer, by the names under which later templates get their values from `.Kept`. Append `|
-	// secret` to hide a value in all results.
+	// Keep saves parts of the answer for later templates. With `{token: auth.id}`, `.Kept "token"` gives the answer's
+	// `auth.id`. Append `| secret` to hide a value in all results.
 	Keep map[string]string `yaml:"keep,omitempty"`
 
 	call SequenceStep

@@ -11,14 +11,15 @@ import (
 type Known struct {
 	// Kind is a kind of finding, such as `stale-read`: see docs/checkers.md.
 	Kind string `yaml:"kind"`
-	// Match is a regular expression for the title or the explanation of the finding. The kinds of a process need it for
-	// the node's output, and allow no other condition.
+	// Match is a regular expression for the title or the explanation of the finding. For a crash or an error in a log,
+	// it is required and must match the node's output. Such an entry allows no other condition.
 	Match string `yaml:"match,omitempty"`
 	// Note is a remark that reports show, such as the number of an issue.
 	Note string `yaml:"note,omitempty"`
 	// Rule restricts the entry to the script of one rule of Raft.
 	Rule string `yaml:"rule,omitempty"`
-	// Fault restricts the entry to runs in which this fault takes effect, or with `none` to runs without faults.
+	// Fault restricts the entry to runs in which this fault takes effect. The value `none` restricts it to runs without
+	// faults.
 	Fault string `yaml:"fault,omitempty"`
 	// Log restricts the entry to runs in which this regular expression matches in the log of a node.
 	Log string `yaml:"log,omitempty"`

@@ -14,7 +14,8 @@ import (
 // Action is a call that must not change what clients see, such as a compaction.
 type Action struct {
 	Call `yaml:",inline"`
-	// First is a call that runs first, instead of those under `before`. The templates get its whole answer as `.Answer`.
+	// First is a call that runs before the action. The action's templates get the whole answer of that call as
+	// `.Answer`. An action cannot have both `first` and `before`.
 	First *Call `yaml:"first,omitempty"`
 }
 

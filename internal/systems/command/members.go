@@ -13,30 +13,30 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 )
 
-// Members is how the members are listed and changed. The templates see the node that is changed. If they use `.Group`,
-// they change only that Raft group.
+// Members is how the members are listed and changed. In these templates, `.Node` is the node that is changed. A call
+// that uses `.Group` changes only that Raft group.
 type Members struct {
 	// List is the call with which a node lists the members. It is required.
 	List *MemberList `yaml:"list"`
-	// Add adds a voter. Without it, a node must ask to be added when it starts.
+	// Add adds a voter. Without this call, a starting node must itself ask the cluster to add it.
 	Add *MemberCall `yaml:"add,omitempty"`
 	// StartFirst is true if a node must run before it is added.
 	StartFirst bool `yaml:"start-first,omitempty"`
 	// AddLearner adds a member without a vote.
 	AddLearner *MemberCall `yaml:"add-learner,omitempty"`
-	// Promote makes a voter of a learner.
+	// Promote turns a learner into a voter.
 	Promote *MemberCall `yaml:"promote,omitempty"`
-	// Demote makes a learner of a voter. It needs Promote.
+	// Demote turns a voter into a learner. It needs Promote.
 	Demote *MemberCall `yaml:"demote,omitempty"`
 	// Remove removes a member.
 	Remove *MemberCall `yaml:"remove,omitempty"`
 	// Replace removes a member and adds a voter with another ID on the same node, in one call.
 	Replace *MemberCall `yaml:"replace,omitempty"`
-	// Exits is a regular expression for the log lines with which a correct node may exit while it is removed or joins.
+	// Exits is a regular expression for log lines. A node that is removed or is joining may exit with such a line.
 	Exits string `yaml:"exits,omitempty"`
 	// NoStatusWhenRemoved is true if a node must not be asked for its status during its removal.
 	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`
-	// Timeout replaces AdminTimeout for the list, the changes and the transfers.
+	// Timeout replaces AdminTimeout for the calls under `members`, and for `transfer`.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 
 	exits *regexp.Regexp
@@ -59,17 +59,18 @@ const (
 // MemberList is how a node reports the members. The selectors and templates after Each and Match apply to each member.
 type MemberList struct {
 	Call `yaml:",inline"`
-	// Each selects an array with an element for each member, or an object whose keys are their IDs.
+	// Each selects an array with an element for each member, or an object with the IDs of the members as its keys.
 	Each string `yaml:"each,omitempty"`
-	// Match replaces Each by a regular expression, of which every match is a member.
+	// Match replaces Each by a regular expression. Every match is one member.
 	Match string `yaml:"match,omitempty"`
 	// Node selects the name, address or URL of the member's node, and may be a template. The default is the ID.
 	Node string `yaml:"node,omitempty"`
-	// ID selects the ID, a number or a string. The default is the element's key, or else the node.
+	// ID selects the ID, a number or a string. The default is the member's key if `each` selects an object, and the
+	// member's node otherwise.
 	ID string `yaml:"id,omitempty"`
-	// Learner is a template over `.Answer` that gives `true` for a member without a vote.
+	// Learner is a template that tests `.Answer`, and gives `true` for a member without a vote.
 	Learner string `yaml:"learner,omitempty"`
-	// Joint is such a template for a member whose vote is being changed by joint consensus.
+	// Joint is a template that gives `true` for a member whose vote is being changed by joint consensus.
 	Joint string `yaml:"joint,omitempty"`
 
 	match          *regexp.Regexp

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Release is another release of the system. These keys replace those of the file.
+// Release is another release of the system. For this release, these keys override the top-level keys with the same
+// names.
 type Release struct {
 	// Install builds this release.
 	Install []string `yaml:"install,omitempty"`

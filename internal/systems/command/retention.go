@@ -19,9 +19,10 @@ import (
 // Retention says which values of a change an application keeps at least. With both keys, a value stays only while both
 // conditions hold.
 type Retention struct {
-	// Count promises that a value stays until so many further changes have been sent, of any name.
+	// Count promises that a value stays until this number of further changes has been sent. Every request under
+	// `changes` counts.
 	Count int `yaml:"count,omitempty"`
-	// Time promises that a value stays for so long after its change was sent, such as `30s` or `7d`.
+	// Time promises that a value stays for this long after its change was sent, such as `30s` or `7d`.
 	Time time.Duration `yaml:"time,omitempty"`
 }
 

@@ -17,14 +17,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
-// SequenceStep is a call that others follow only if it succeeds.
+// SequenceStep is a call in a sequence. The next step runs only if this step succeeds.
 type SequenceStep struct {
 	Call `yaml:",inline"`
-	// Keep has selectors of the answer, by the names under which later templates get their values from `.Kept`. Append `|
-	// secret` to hide a value in all results.
+	// Keep saves parts of the answer for later templates. With `{token: auth.id}`, `.Kept "token"` gives the answer's
+	// `auth.id`. Append `| secret` to hide a value in all results.
 	Keep map[string]string `yaml:"keep,omitempty"`
-	// ReadOnly is true if the step changes nothing that clients can see. After any other step, a failure of the sequence
-	// is indeterminate. The default is true for a GET that does not send .Value.
+	// ReadOnly is true if the step changes nothing that clients can see. If a sequence fails after a step that is not
+	// read-only, its result is indeterminate. The default is true for a GET that does not send .Value.
 	ReadOnly *bool `yaml:"read-only,omitempty"`
 
 	keep []keptSelector // sorted by name

@@ -26,26 +26,27 @@ import (
 type Spec struct {
 	// Name is the name of the system in reports.
 	Name string `yaml:"name"`
-	// Install is a command, such as `[make, node]`, that runs first, on the checker's machine and in the file's
-	// directory.
+	// Install is a command, such as `[make, node]`, that runs before the test. It runs on the checker's machine, in the
+	// directory of the system file.
 	Install []string `yaml:"install"`
 	// Package is the Go package of the node's program for virtual time: a directory relative to the file, or an import
 	// path.
 	Package string `yaml:"package,omitempty"`
-	// Packages has the Go packages of the client program and of the commands for virtual time, by the names of their
-	// programs.
+	// Packages maps the name of a program to its Go package, for virtual time. It covers the client program and the
+	// programs that commands run.
 	Packages map[string]string `yaml:"packages,omitempty"`
-	// BuildFlags are flags of the go command for Package and Packages. Without -tags among them, those of Install apply.
+	// BuildFlags are flags of the go command for Package and Packages. If they have no -tags, the build uses the tags
+	// of the `install` command.
 	BuildFlags []string `yaml:"build-flags,omitempty"`
-	// VirtualDate is the day on which virtual time begins. The default is 2000-01-01 with Package, and 2026-01-01
-	// without.
+	// VirtualDate is the day on which virtual time begins. The default is 2000-01-01 if Package is set, and 2026-01-01
+	// otherwise.
 	VirtualDate string `yaml:"virtual-date,omitempty"`
-	// Image is a container image with the node's program, which the engine must already have. It is started as the image
-	// says, unless Start or Args is set.
+	// Image is a container image with the node's program. The container engine must already have the image. The image's
+	// own command starts the node, unless Start or Args is set.
 	Image string `yaml:"image,omitempty"`
 	// Args replaces the image's CMD. Each argument is a template.
 	Args []string `yaml:"args,omitempty"`
-	// Aliases has further host names in Docker, each with its node, as in `{store1: n1}`.
+	// Aliases maps additional host names to nodes in Docker, as in `{store1: n1}`.
 	Aliases map[string]string `yaml:"aliases,omitempty"`
 	// WorkingDir replaces the image's WORKDIR.
 	WorkingDir string `yaml:"working-dir,omitempty"`
@@ -53,36 +54,37 @@ type Spec struct {
 	Files []File `yaml:"files"`
 	// Ports has the ports that a node binds, by name. The port for clients must be named `client`.
 	Ports map[string]Port `yaml:"ports"`
-	// Authority is a reference such as secret(file:authority.pem) to the certificate and the private key that sign the
-	// certificates of the nodes and clients. If it is empty, Capsize makes an authority of its own.
+	// Authority is the certificate authority that signs the certificates of the nodes and clients. Give its certificate
+	// and private key as a secret, such as secret(file:authority.pem). By default Capsize creates an authority.
 	Authority string `yaml:"authority,omitempty"`
 	// OneAddress is true if a node must advertise the same address to all peers. Each node then gets a network namespace,
 	// and uses `.Listen` instead of `.Dial`.
 	OneAddress bool `yaml:"one-address"`
-	// PeersByName is true if the nodes find each other by the host names that `.Dial` then returns, and survive a change
-	// of their IP addresses.
+	// PeersByName is true if the nodes find each other by host name, and survive a change of their IP addresses.
+	// `.Dial` then returns host names.
 	PeersByName bool `yaml:"peers-by-name,omitempty"`
 	// Start is the command line of a node. Each argument is a template; empty results are omitted.
 	Start []string `yaml:"start"`
 	// Env has the environment variables of a node, as a map or a list of `NAME=value`. Each value is a template.
 	Env []string `yaml:"env"`
-	// Vary has the system's own settings by name, each with the values that searches test. The first value is the
-	// default. Scripts force snapshots with low values of the settings whose names contain `snap`, `compact`, `keep`,
-	// `retain` or `trail`.
+	// Vary maps each of the system's own settings to the values that searches test. The first value is the default. To
+	// force snapshots, the script of a rule chooses a low value for each setting whose name contains `snap`, `compact`,
+	// `keep`, `retain` or `trail`.
 	Vary map[string][]string `yaml:"vary,omitempty"`
 	// ClusterSizes lists the numbers of nodes that the system supports. By default a search tries 1 to 7 nodes, and
 	// leaves out the sizes that do not start.
 	ClusterSizes []int `yaml:"cluster-sizes,omitempty"`
-	// StartAfter starts each node when the previous one is `serving`, or after a duration such as `2s`. By default all
-	// start at once.
+	// StartAfter starts the nodes one by one. With `serving`, each node waits until the previous node serves. With a
+	// duration such as `2s`, it waits that long. By default all nodes start at once.
 	StartAfter string `yaml:"start-after,omitempty"`
 	// Ready is a call that succeeds once a started node accepts requests, even before the cluster is formed. Until then
 	// the node gets no other request.
 	Ready *Call `yaml:"ready,omitempty"`
-	// Form lists the steps that form a cluster of the started nodes, if these do not do that by themselves.
+	// Form lists the steps that join the started nodes into a cluster. Omit it if the nodes form a cluster by
+	// themselves.
 	Form []Step `yaml:"form"`
-	// AfterRestart lists the steps that a node needs after each restart, such as unsealing. They follow Ready, and each
-	// is repeated until it succeeds.
+	// AfterRestart lists the steps that a node needs after each restart, such as unsealing. The steps run after Ready
+	// has succeeded. Each step is repeated until it succeeds.
 	AfterRestart []*SequenceStep `yaml:"after-restart,omitempty"`
 	// ReadyLimit is how long a node may take from a start until it serves. The default is 20s, and the maximum an hour.
 	ReadyLimit time.Duration `yaml:"ready-limit,omitempty"`
@@ -91,10 +93,10 @@ type Spec struct {
 	AdminTimeout time.Duration `yaml:"admin-timeout,omitempty"`
 	// Stop says how a node is shut down gracefully. The default is SIGTERM.
 	Stop *Stop `yaml:"stop"`
-	// Data is the directory, below the node's own, that has all durable data. Disk faults apply only there. With Image it
-	// may be an absolute path.
+	// Data is the directory with all durable data, relative to the node's directory. Disk faults apply only there. With
+	// Image it may be an absolute path.
 	Data string `yaml:"data"`
-	// CreatesData is true if a node must not find its data directory at its first start. That rules out disk faults.
+	// CreatesData is true if a node must create its data directory itself. Disk faults are then impossible.
 	CreatesData *bool `yaml:"creates-data,omitempty"`
 	// MaxValueSize is the size in bytes of the largest value that the system stores, up to 16 MiB. With this key, some
 	// tests write text instead of integers.
@@ -103,21 +105,23 @@ type Spec struct {
 	MaxKeySize int `yaml:"max-key-size,omitempty"`
 	// MaxBatchSize is the size in bytes of the largest unit in which the system sends or stores several writes.
 	MaxBatchSize int `yaml:"max-batch-size,omitempty"`
-	// Consistency lists the models that the system promises. A workload is checked for the first one that applies to it,
-	// and by default for its strictest.
+	// Consistency lists the models that the system promises. Capsize checks the first model in the list that applies to
+	// the workload. By default it checks the workload's strictest model.
 	Consistency Models `yaml:"consistency,omitempty"`
-	// Checksums is true if a node detects every flipped bit in its files and messages, so that it must never answer
-	// wrongly after one.
+	// Checksums is true if a node detects every flipped bit in its files and messages. A wrong answer after a flipped
+	// bit is then a violation.
 	Checksums bool `yaml:"checksums,omitempty"`
-	// WALFiles is the pattern of the log's segments, such as `*.wal`, if a crash can leave no other file incomplete.
+	// WALFiles is a pattern for the files of the write-ahead log, such as `*.wal`. Set it only if a crash can leave no
+	// other file incomplete.
 	WALFiles string `yaml:"wal-files,omitempty"`
-	// Trace is the file, below the node's directory and outside Data, to which a node appends the events of the protocol.
+	// Trace is the file to which a node appends its Raft events. The file must be below the node's directory, and
+	// outside Data.
 	Trace string `yaml:"trace,omitempty"`
 	// Client says how clients perform their operations.
 	Client Requests `yaml:"client"`
 	// Status is a call that asks a node for its role and term, so that faults can target the leader.
 	Status *Status `yaml:"status"`
-	// State is a request for digests of a node's state, with which the nodes are compared at the end.
+	// State is a request that returns digests of a node's state. Capsize compares the digests of all nodes at the end.
 	State *State `yaml:"state"`
 	// Protos lists the .proto files or descriptor sets of the gRPC methods. By default the types come from the server's
 	// reflection.
@@ -134,10 +138,10 @@ type Spec struct {
 	Maintenance map[string]*Action `yaml:"maintenance,omitempty"`
 	// Faults has the system's own faults, by name, for the fault `custom`.
 	Faults map[string]*Fault `yaml:"faults,omitempty"`
-	// Checks has commands that judge a run besides the built-in checkers, by name.
+	// Checks maps names to your own commands that judge a run, in addition to the built-in checkers.
 	Checks map[string]Check `yaml:"checks,omitempty"`
-	// LeaderLine is a regular expression for the log line of a new leader. The term is its group `term`, or else its
-	// first group.
+	// LeaderLine is a regular expression for the log line of a new leader. The capture group `term` gives the term. If
+	// no group has that name, the first group does.
 	LeaderLine string `yaml:"leader-line"`
 	// RoleLine is a regular expression for the log line of a node that takes a role, with the groups `term` and `role`.
 	RoleLine string `yaml:"role-line,omitempty"`
@@ -146,26 +150,29 @@ type Spec struct {
 	VoteLine string `yaml:"vote-line,omitempty"`
 	// ApplyLine is a regular expression for the log line of an applied entry, with the groups `index` and `digest`.
 	ApplyLine string `yaml:"apply-line,omitempty"`
-	// VoteLineAfterSync is true if a vote is durable when it is logged, so that a restart must not undo it.
+	// VoteLineAfterSync is true if a node logs a vote only after the vote is durable. A restart must then not undo a
+	// logged vote.
 	VoteLineAfterSync bool `yaml:"vote-line-after-sync,omitempty"`
-	// Groups is the number of Raft groups on a node. The default is one for each of GroupNames, or else 1.
+	// Groups is the number of Raft groups on a node. The default is the length of GroupNames, or 1 without that list.
 	Groups int `yaml:"groups,omitempty"`
 	// MaxGroups is the largest value of `--groups`. Without it, the number of groups is fixed.
 	MaxGroups int `yaml:"max-groups,omitempty"`
 	// GroupNames lists the names of the groups. The default is 0, 1, 2 and so on.
 	GroupNames []string `yaml:"group-names,omitempty"`
-	// GroupBy is a template that gives the group of `.Key`, or `hash` for the key's CRC-32 modulo the number of groups.
+	// GroupBy is a template that gives the Raft group of `.Key`. The value `hash` instead takes the key's CRC-32 modulo
+	// the number of groups.
 	GroupBy string `yaml:"group-by,omitempty"`
 	// SpanGroups is true if a transaction may have keys of several groups.
 	SpanGroups bool `yaml:"span-groups,omitempty"`
 	// Expected is a regular expression for the errors that the system documents. If it is set, any other error makes a
 	// run unknown.
 	Expected string `yaml:"expected-errors"`
-	// Known lists the known bugs, which runs and searches count and go past.
+	// Known lists the known bugs. A run or a search counts their findings and continues.
 	Known []Known `yaml:"known,omitempty"`
 	// ServeWithin is how long a connected quorum may take to serve under faults, or `none`. The default is 30s.
 	ServeWithin string `yaml:"serve-within"`
-	// AnyQuorum is true if a connected quorum serves even while other nodes reach a part of it, as with PreVote.
+	// AnyQuorum is true if a connected quorum serves even while an outside node can reach only some of the quorum's
+	// members. PreVote makes that possible.
 	AnyQuorum bool `yaml:"any-quorum"`
 	// StableLeader is true if a follower that returns from a partition causes no election, as with PreVote.
 	StableLeader bool `yaml:"stable-leader,omitempty"`
@@ -173,7 +180,8 @@ type Spec struct {
 	Traits traits.Declared `yaml:",inline"`
 	// Restore says how the cluster is restored from a backup. It needs Data, a single Raft group, and Status or State.
 	Restore *Restore `yaml:"restore,omitempty"`
-	// Rebuild says how the cluster is rebuilt from one survivor. It needs the same as a restore, and Members.
+	// Rebuild says how the cluster is rebuilt from one surviving node. It needs Members, and everything that Restore
+	// needs.
 	Rebuild *Rebuild `yaml:"rebuild,omitempty"`
 	// Releases has other releases of the system, by name, for the fault `upgrade`.
 	Releases map[string]Release `yaml:"releases,omitempty"`
@@ -209,7 +217,7 @@ type File struct {
 	To string `yaml:"to"`
 	// Mode has the permissions in octal. The default is 0755, but the files of a directory keep their own.
 	Mode uint32 `yaml:"mode"`
-	// Or replaces From if that does not exist.
+	// Or is the path to copy if From does not exist.
 	Or string `yaml:"or,omitempty"`
 	// Template is true if each file is a template. Such files must be in UTF-8, and may have 256 KiB together.
 	Template bool `yaml:"template,omitempty"`
@@ -230,7 +238,7 @@ type Port struct {
 type Requests struct {
 	// Program is the command line of a client program, which replaces the requests. Each argument is a template.
 	Program []string `yaml:"program"`
-	// Workloads lists the workloads that the program supports besides those of registers.
+	// Workloads lists the workloads that the program supports in addition to the register workloads.
 	Workloads []string `yaml:"workloads"`
 	// Registers is false if the program reads and writes no registers. The default is true, unless the file has Changes.
 	Registers *bool `yaml:"registers,omitempty"`
@@ -261,9 +269,9 @@ type Requests struct {
 	Put *Request `yaml:"put"`
 	// CAS is the request that writes `.Value` only if the register has the value `.Expected`.
 	CAS *Request `yaml:"cas"`
-	// Delete is the request that removes a key. A revision in its answer must be that of the removal.
+	// Delete is the request that removes a key. If the answer has a revision, it must be the revision of the removal.
 	Delete *Request `yaml:"delete,omitempty"`
-	// Watch is the request of the workload `watch`, which also needs revisions in the answers of Put.
+	// Watch is the request of the workload `watch`. That workload also needs revisions in the answers of Put.
 	Watch *Watch `yaml:"watch,omitempty"`
 	// Operations has the requests of other workloads, as in `set: {add: …, read: …}`. docs/client-programs.md has the
 	// names of the operations.
@@ -282,8 +290,8 @@ type Requests struct {
 type Queue struct {
 	// Drain is true if a queue cannot be read. Clients then dequeue until it is empty.
 	Drain bool `yaml:"drain,omitempty"`
-	// Keys limits the queues to `queue-1` up to this number, `capsize-ready` and `capsize-emergency`. By default, clients
-	// keep using new queues.
+	// Keys limits the number of queues. With 2, Capsize uses only `queue-1`, `queue-2`, `capsize-ready` and
+	// `capsize-emergency`. By default, clients keep using new queues.
 	Keys int `yaml:"keys,omitempty"`
 }
 
@@ -292,7 +300,7 @@ type Request struct {
 	// Before lists up to ten steps that run first, on the same node and within the same timeout.
 	Before []*SequenceStep `yaml:"before,omitempty"`
 
-	// Method is an HTTP method, or a gRPC method such as `kv.Store/Get`, which has a body in JSON and no path.
+	// Method is an HTTP method, or a gRPC method such as `kv.Store/Get`. A gRPC call has a body in JSON, and no path.
 	Method string `yaml:"method"`
 	// Path is a template of the path, with its query.
 	Path string `yaml:"path"`
@@ -301,8 +309,8 @@ type Request struct {
 	// Answers lists what the answers mean. The first entry that matches decides, and an operation without a match is
 	// indeterminate.
 	Answers []Answer `yaml:"answers"`
-	// Headers has templates of headers, which replace those of `client.headers` with the same name. An empty one is not
-	// sent.
+	// Headers maps the names of headers to templates. A header here overrides the same header in `client.headers`. An
+	// empty header is not sent.
 	Headers map[string]string `yaml:"headers,omitempty"`
 
 	where      string // the key in the file
@@ -322,7 +330,7 @@ type Answer struct {
 	Match string `yaml:"match"`
 	// Code is the gRPC status that the answer must have, such as `OK` or `NOT_FOUND`.
 	Code string `yaml:"code,omitempty"`
-	// If is a template over `.Answer` that must give `true`.
+	// If is a template that tests `.Answer`, and must give `true`.
 	If string `yaml:"if"`
 	// Means is `ok`, `not-found` (the key has no value), `refused` (a condition was false), `not-leader` (no effect, so
 	// another node is asked), `fail` (no effect, ever) or `unknown` (indeterminate). A watch also has `compacted`. If in
@@ -330,10 +338,10 @@ type Answer struct {
 	Means string `yaml:"means"`
 	// Leader selects the leader's name, address or URL for `not-leader`. The default is the header Location.
 	Leader string `yaml:"leader"`
-	// Value selects the result, or the value that a refused compare-and-swap has compared.
+	// Value selects the result. For a refused compare-and-swap, it selects the value that the register had.
 	Value string `yaml:"value"`
-	// Revision selects a number that counts the changes to the whole store, such as a log index. A read must return that
-	// of the last change to its key.
+	// Revision selects a number that counts the changes to the whole store, such as a log index. A read must return the
+	// revision of the last change to its key.
 	Revision string `yaml:"revision"`
 
 	status          int // from Status or Code
@@ -345,7 +353,8 @@ type Answer struct {
 
 // Stop is how a node is shut down gracefully: by a signal or by a command.
 type Stop struct {
-	// Before lists steps that run first, within 3s in all. If one fails, the node gets the signal, or else SIGTERM.
+	// Before lists steps that run before the node is stopped, and may take 3s together. If a step fails, the node gets
+	// Signal, which is SIGTERM by default.
 	Before []*SequenceStep `yaml:"before,omitempty"`
 
 	// Signal is `TERM`, `INT`, `QUIT`, `HUP`, `USR1` or `USR2`.
@@ -370,9 +379,10 @@ type Status struct {
 	Command []string `yaml:"command"`
 	// Program is true if the client program performs the call instead.
 	Program bool `yaml:"program,omitempty"`
-	// Match is a regular expression for a status in plain text, whose groups the selectors can use.
+	// Match is a regular expression for a status in plain text. Selectors refer to its capture groups as `$1`, `$2` and
+	// so on.
 	Match string `yaml:"match"`
-	// Leader is a template over `.Answer` that gives `true` on the leader.
+	// Leader is a template that tests `.Answer`, and gives `true` on the leader.
 	Leader string `yaml:"leader"`
 	// Term selects the term.
 	Term string `yaml:"term"`
@@ -384,8 +394,8 @@ type Status struct {
 	Snapshot string `yaml:"snapshot,omitempty"`
 	// Members selects the voters of a group, by name or address. The default is the nodes that report the group.
 	Members string `yaml:"members,omitempty"`
-	// AppliedTerm is true if the term is that of the last applied entry, which may decrease at a restart. Any other term
-	// must never decrease.
+	// AppliedTerm is true if the status reports the term of the last applied entry, instead of the current term. Only
+	// then may the reported term decrease at a restart.
 	AppliedTerm bool `yaml:"applied-term"`
 	// Consistent is true if the node reads its role and term at the same moment. Two leaders of one term are then a
 	// violation.
@@ -408,7 +418,7 @@ type State struct {
 	Program bool `yaml:"program,omitempty"`
 	// At selects the index or revision of the last change.
 	At string `yaml:"at"`
-	// Parts has selectors of digests, by the name of what they cover.
+	// Parts maps a name for each part of the state to the selector of that part's digest.
 	Parts map[string]string `yaml:"parts"`
 
 	call  Call

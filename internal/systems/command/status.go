@@ -31,11 +31,11 @@ const (
 type ByGroup struct {
 	// PerGroup is true if the request is sent once for each `.Group`.
 	PerGroup bool `yaml:"per-group,omitempty"`
-	// Each selects an array with an element for each Raft group, or an object whose keys are their names.
+	// Each selects an array with an element for each Raft group, or an object with the names of the groups as its keys.
 	Each string `yaml:"each,omitempty"`
 	// Group selects the name of the group in an element. A status that does not name its group may belong to any of them.
 	Group string `yaml:"group,omitempty"`
-	// Incarnation selects what distinguishes a group from an earlier one with the same name.
+	// Incarnation selects a value that changes when a group is deleted and created again under the same name.
 	Incarnation string `yaml:"incarnation,omitempty"`
 
 	each, group, incarnation selector

@@ -22,14 +22,15 @@ var NodeNames = []templateName{
 	{".Kept", "gives a value that an earlier step has kept, as in `.Kept \"name\"`."},
 	{".TLS", "has the paths of the node's certificates as `.CA`, `.Cert` and `.Key`."},
 	{".Groups", "is the number of Raft groups."},
-	{".Restart", "is false at a node's first start, also as a new member or from a backup, and true at later ones."},
-	{".Joins", "is true for a node that joins without data, also at its later restarts."},
+	{".Restart", "is false at a node's first start, and true at later starts. Joining as a new member or starting " +
+		"from a backup counts as a first start."},
+	{".Joins", "is true for a node that joins without data. It stays true when that node restarts."},
 	{".Incarnation", "counts how often the node has joined without data, from 0."},
 	{".ID", "is the ID of the member that joins or is changed."},
-	{".Members", "lists the present members like `.Peers`, each with its `.ID`."},
-	{".Through", "is the member through which the node joins, or the leader in a change."},
+	{".Members", "lists the current members. Each member has `.ID`, and the fields of an element of `.Peers`."},
+	{".Through", "is the member that a joining node contacts. In a call that changes the members, it is the leader."},
 	{".Backup", "is the path of the backup, in the calls of a restore and at the first start after it."},
-	{".Survivor", "is true at the first start of the node from which the cluster is rebuilt."},
+	{".Survivor", "is true when the surviving node of a rebuild starts for the first time after that rebuild."},
 }
 
 // RequestNames describes the values in the templates of a client's requests and of their answers.
@@ -63,5 +64,5 @@ var FunctionNames = []templateName{
 	{"fnv32a", "gives the FNV-1a hash of a text."},
 	{"match", "reports whether a regular expression matches a value."},
 	{"join", "joins a list of texts with a separator."},
-	{"arg", "begins another argument of a command line."},
+	{"arg", "begins a new argument, so that one template can produce several arguments of a command line."},
 }

@@ -13,8 +13,9 @@ import (
 )
 
 // Watch is the request for the changes of all keys with the prefix `.Key`. The answer may be a stream of JSON values or
-// server-sent events, each of up to 1 MiB. For a message that means `ok`, Value selects its changes, and Revision the
-// revision up to which all changes were sent. For `compacted`, Revision selects where a new watch can begin.
+// server-sent events, each of up to 1 MiB. In a message that means `ok`, Value selects the changes, and Revision
+// selects the revision up to which all changes were sent. In a message that means `compacted`, Revision selects where a
+// new watch can begin.
 type Watch struct {
 	Request `yaml:",inline"`
 	// Change says how each change is read.
@@ -23,7 +24,7 @@ type Watch struct {
 	usesFrom bool // the request names the first revision that it wants, instead of the one before
 }
 
-// Change is one change in a message of a watch. The selectors begin at the change.
+// Change is one change in a message of a watch. The paths of the selectors are relative to one change.
 type Change struct {
 	// Key selects the key.
 	Key string `yaml:"key"`
@@ -31,7 +32,7 @@ type Change struct {
 	Value string `yaml:"value"`
 	// Revision selects the revision of the change.
 	Revision string `yaml:"revision"`
-	// Deleted is a template over `.Change` that gives `true` for a deletion.
+	// Deleted is a template that tests `.Change`, and gives `true` for a deletion.
 	Deleted string `yaml:"deleted,omitempty"`
 
 	key, value, revision selector
