@@ -3,6 +3,7 @@
 //
 //	go run ./ci/bench/histories                       # about two minutes; 300 MB of disk
 //	go run ./ci/bench/histories -only transactions    # the histories with that text in their names
+//	go run ./ci/bench/histories -baseline OLD         # the speed on transactions, as a multiple of another checker's
 //
 // The time is that of all processors, and the memory is the peak of the process.
 package main
@@ -36,8 +37,8 @@ var benchmarks = []struct {
 	{"register operations in JSON", registers, asJSON, usage{5 * time.Second, 300 << 20}},
 	{"register operations in history.txt", registers, asText, usage{5 * time.Second, 300 << 20}},
 	{"register operations in Porcupine's JSON", registers, asPorcupine, usage{5 * time.Second, 300 << 20}},
-	{"transactions on lists in EDN", transactionsOf("append"), asEDN, usage{8 * time.Second, 1 << 30}},
-	{"transactions on registers in EDN", transactionsOf("w"), asEDN, usage{10 * time.Second, 1 << 30}},
+	{"transactions on lists in EDN", narrow("append").generate, asEDN, usage{8 * time.Second, 1 << 30}},
+	{"transactions on registers in EDN", narrow("w").generate, asEDN, usage{10 * time.Second, 1 << 30}},
 }
 
 // unnoticed is the time below which no user would notice that Porcupine is faster.
@@ -54,6 +55,9 @@ func main() {
 
 // run runs the selected benchmarks and reports whether all their targets were met.
 func run(ctx context.Context, checker, dir string, operations int) (met bool, err error) {
+	if *baseline != "" {
+		return compare(ctx, checker, dir, operations)
+	}
 	met = true
 	measured := 0
 	status := func(ok bool) string {
@@ -110,18 +114,27 @@ type usage struct {
 
 func (u usage) String() string { return fmt.Sprintf("%.3f s, %d MiB", u.took.Seconds(), u.peak>>20) }
 
+// measurement is one run of a command.
+type measurement struct {
+	usage
+	elapsed time.Duration
+	output  string
+}
+
 // measure runs a command that must exit with the status of a verdict.
-func measure(command *exec.Cmd, verdict int) (u usage, err error) {
+func measure(command *exec.Cmd, verdict int) (m measurement, err error) {
+	began := time.Now()
 	output, err := command.CombinedOutput()
 	if status := command.ProcessState.ExitCode(); status != verdict {
-		return u, errors.Join(fmt.Errorf("%s: exit status %d, want %d: %.500s", command, status, verdict, output), err)
+		return m, errors.Join(fmt.Errorf("%s: exit status %d, want %d: %.500s", command, status, verdict, output), err)
 	}
 	resources, ok := command.ProcessState.SysUsage().(*syscall.Rusage)
 	if !ok {
-		return u, errors.New("the system does not report the memory of processes")
+		return m, errors.New("the system does not report the memory of processes")
 	}
-	return usage{
+	u := usage{
 		took: command.ProcessState.UserTime() + command.ProcessState.SystemTime(),
 		peak: uint64(resources.Maxrss) << 10, // Linux counts KiB
-	}, nil
+	}
+	return measurement{u, time.Since(began), string(output)}, nil
 }

@@ -12,10 +12,7 @@ import (
 const (
 	clients      = 20
 	registerKeys = 100
-	listKeys     = 10 // lists in use
 	maxAppends   = 32 // to a list, before a new one takes its place
-	maxMicros    = 4
-	retained     = 100 * listKeys
 )
 
 // generator calls sink with each event of a history.
@@ -47,27 +44,52 @@ func withRepeats(operations int, sink func(*histories.Event)) {
 	})
 }
 
-// transactionsOf returns transactions that read and change keys, as Elle's generator does: by "append" or by "w".
-func transactionsOf(change string) generator {
-	return func(operations int, sink func(*histories.Event)) {
-		g := traffic.New(1, sink)
-		g.Run(&transactions{change: change, random: g.Random, values: make(map[string][]int64)}, clients, operations)
-	}
+// shape describes a history of transactions that read and change keys, as Elle's generator does.
+type shape struct {
+	change        string  // It is "append" for lists and "w" for registers.
+	keys          int     // This many keys are in use at a time.
+	maxMicros     int     // No transaction has more micro-operations.
+	indeterminate float64 // This share of the transactions has an unknown result, and half of those take effect.
+	isStale       bool    // One read in the middle of the history misses most changes of its key.
 }
 
-// transactions is a store of lists, of which listKeys are in use at a time.
+// narrow returns the shape that Jepsen's tests have by default.
+func narrow(change string) shape { return shape{change: change, keys: 10, maxMicros: 4} }
+
+// wide returns a shape with many keys, long transactions and many unknown results.
+func wide(change string) shape {
+	return shape{change: change, keys: 1000, maxMicros: 10, indeterminate: 0.05}
+}
+
+// stale returns the same shape with a stale read.
+func (s shape) stale() shape {
+	s.isStale = true
+	return s
+}
+
+func (s shape) generate(operations int, sink func(*histories.Event)) {
+	g := traffic.New(1, sink)
+	store := &transactions{
+		shape: s, random: g.Random, appends: make([]int, s.keys), values: make(map[string][]int64),
+		untilStale: operations / 2,
+	}
+	g.Run(store, clients, operations)
+}
+
+// transactions is a store of lists. A register is the last element of a list.
 type transactions struct {
-	change  string
-	random  *rand.Rand
-	appends [listKeys]int // to all lists that were in use at that position
-	values  map[string][]int64
+	shape
+	random     *rand.Rand
+	appends    []int // It counts the changes of all keys that were in use at each position.
+	values     map[string][]int64
+	untilStale int // No read is stale before this many more transactions have taken effect.
 }
 
 func (l *transactions) Next() histories.Event {
-	micros := make([]histories.Micro, 1+l.random.IntN(maxMicros))
+	micros := make([]histories.Micro, 1+l.random.IntN(l.maxMicros))
 	for i := range micros {
-		at := l.random.IntN(listKeys)
-		micros[i] = histories.Micro{F: "r", Key: strconv.Itoa(l.appends[at]/maxAppends*listKeys + at)}
+		at := l.random.IntN(l.keys)
+		micros[i] = histories.Micro{F: "r", Key: strconv.Itoa(l.appends[at]/maxAppends*l.keys + at)}
 		if l.random.IntN(2) != 0 {
 			micros[i].F, micros[i].Value = l.change, histories.Int(int64(l.appends[at]%maxAppends+1))
 			l.appends[at]++
@@ -77,21 +99,42 @@ func (l *transactions) Next() histories.Event {
 }
 
 func (l *transactions) Apply(op *histories.Event) {
-	micros, _ := op.Value.Micros()
+	if l.indeterminate == 0 || l.random.Float64() >= l.indeterminate {
+		op.Value = l.perform(op.Value)
+		return
+	}
+	op.Type = histories.Info
+	if l.random.IntN(2) == 0 {
+		l.perform(op.Value)
+	}
+}
+
+// perform lets a transaction take effect, and returns its result.
+func (l *transactions) perform(request histories.Value) histories.Value {
+	l.untilStale--
+	micros, _ := request.Micros()
 	micros = slices.Clone(micros)
 	for i, m := range micros {
+		list := l.values[m.Key]
 		if element, ok := m.Value.Int(); ok {
-			l.values[m.Key] = append(l.values[m.Key], element)
-		} else if list := l.values[m.Key]; l.change == "append" {
+			l.values[m.Key] = append(list, element)
+			continue
+		}
+		if l.isStale && l.untilStale <= 0 && len(micros) == 1 && len(list) > maxAppends/2 {
+			l.isStale = false
+			list = list[:1]
+		}
+		if l.change == "append" {
 			micros[i].Value = histories.Ints(list...)
 		} else if len(list) > 0 {
 			micros[i].Value = histories.Int(list[len(list)-1])
 		}
 	}
-	op.Value = histories.Micros(micros...)
+	retained := 100 * l.keys
 	for _, m := range micros { // a key that was replaced long ago is not used again
 		if key, _ := strconv.Atoi(m.Key); key >= retained {
 			delete(l.values, strconv.Itoa(key-retained))
 		}
 	}
+	return histories.Micros(micros...)
 }

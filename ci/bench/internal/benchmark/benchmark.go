@@ -34,12 +34,16 @@ func Run(name, parent string, run func(ctx context.Context, dir string) (met boo
 // Main is the main program of a benchmark of the checker's command line. It parses the flags and builds the checker.
 func Main(name string, minOps int, run func(ctx context.Context, checker, dir string, operations int) (bool, error)) {
 	operations := flag.Int("operations", 1_000_000, "`number` of operations in a history; the targets are for a million")
+	built := flag.String("checker", "", "`path` of the checker to measure; empty: it is built from this tree")
 	flag.Parse()
 	if flag.NArg() > 0 || *operations < minOps {
 		fmt.Fprintf(os.Stderr, "%s: want no arguments, and -operations of at least %d\n", name, minOps)
 		os.Exit(64)
 	}
 	Run(name, "", func(ctx context.Context, dir string) (bool, error) {
+		if *built != "" {
+			return run(ctx, *built, dir, *operations)
+		}
 		checker, err := buildChecker(ctx, dir)
 		if err != nil {
 			return false, err
