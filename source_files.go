@@ -22,24 +22,27 @@ import "embed"
 //go:embed internal/base/announce/announce.go
 //go:embed internal/base/certs/certs.go
 //go:embed internal/base/child/child.go internal/base/child/leash.go internal/base/child/pipes.go
+//go:embed internal/base/chunks/chunks.go
 //go:embed internal/base/compression/compression.go
 //go:embed internal/base/files/checkout.go internal/base/files/checksum.go internal/base/files/files.go internal/base/files/linereader.go internal/base/files/paths.go
 //go:embed internal/base/gaps/gaps.go
 //go:embed internal/base/git/git.go
 //go:embed internal/base/handover/handover.go internal/base/handover/handover_linux.go internal/base/handover/handover_other.go
 //go:embed internal/base/installs/checkout.go internal/base/installs/installs.go internal/base/installs/log.go internal/base/installs/times.go
+//go:embed internal/base/intmap/intmap.go
 //go:embed internal/base/lazy/lazy.go
 //go:embed internal/base/lists/lists.go internal/base/lists/rank.go internal/base/lists/union.go
 //go:embed internal/base/logfile/logfile.go
 //go:embed internal/base/logtime/arrivals.go internal/base/logtime/logtime.go
 //go:embed internal/base/mask/mask.go internal/base/mask/process.go internal/base/mask/refer.go
-//go:embed internal/base/memory/machine.go internal/base/memory/memory.go
+//go:embed internal/base/memory/arrays.go internal/base/memory/arrays_linux.go internal/base/memory/arrays_other.go internal/base/memory/machine.go internal/base/memory/memory.go
 //go:embed internal/base/mistakes/mistakes.go internal/base/mistakes/templates.go
 //go:embed internal/base/owner/owner.go
 //go:embed internal/base/platform/inherit_other.go internal/base/platform/inherit_windows.go internal/base/platform/platform.go internal/base/platform/platform_other.go internal/base/platform/platform_unix.go internal/base/platform/slack_linux.go internal/base/platform/slack_other.go
 //go:embed internal/base/procstat/procstat.go
 //go:embed internal/base/progress/progress.go
 //go:embed internal/base/protofiles/finder.go internal/base/protofiles/protofiles.go internal/base/protofiles/source.go
+//go:embed internal/base/radix/radix.go
 //go:embed internal/base/secrets/adopted.go internal/base/secrets/escapes.go internal/base/secrets/files.go internal/base/secrets/kept.go internal/base/secrets/readers.go internal/base/secrets/rewrite.go internal/base/secrets/secrets.go internal/base/secrets/values.go
 //go:embed internal/base/self/command.go internal/base/self/self.go internal/base/self/version.go
 //go:embed internal/base/sizes/sizes.go
@@ -72,7 +75,7 @@ import "embed"
 //go:embed internal/checkers/statistics/availability.go internal/checkers/statistics/clocks.go internal/checkers/statistics/messages.go internal/checkers/statistics/readonly.go internal/checkers/statistics/statistics.go
 //go:embed internal/checkers/tracefile/text.go internal/checkers/tracefile/tracefile.go
 //go:embed internal/checkers/traces/fsyncs.go internal/checkers/traces/invariants.go internal/checkers/traces/livetraces.go internal/checkers/traces/observedtraces.go internal/checkers/traces/terms.go internal/checkers/traces/tracegaps.go internal/checkers/traces/traceorder.go internal/checkers/traces/traces.go
-//go:embed internal/checkers/transactions/budget.go internal/checkers/transactions/components.go internal/checkers/transactions/cycles.go internal/checkers/transactions/depend.go internal/checkers/transactions/exact.go internal/checkers/transactions/explain.go internal/checkers/transactions/graph.go internal/checkers/transactions/history.go internal/checkers/transactions/index.go internal/checkers/transactions/internal.go internal/checkers/transactions/lists.go internal/checkers/transactions/models.go internal/checkers/transactions/shortest.go internal/checkers/transactions/transactions.go internal/checkers/transactions/versions.go internal/checkers/transactions/visibility.go
+//go:embed internal/checkers/transactions/budget.go internal/checkers/transactions/components.go internal/checkers/transactions/cycles.go internal/checkers/transactions/depend.go internal/checkers/transactions/exact.go internal/checkers/transactions/explain.go internal/checkers/transactions/graph.go internal/checkers/transactions/history.go internal/checkers/transactions/index.go internal/checkers/transactions/internal.go internal/checkers/transactions/lists.go internal/checkers/transactions/models.go internal/checkers/transactions/serial.go internal/checkers/transactions/shortest.go internal/checkers/transactions/transactions.go internal/checkers/transactions/versions.go internal/checkers/transactions/visibility.go
 //go:embed internal/checkers/watches/requests.go internal/checkers/watches/watches.go
 //go:embed internal/checkers/windows/healing.go internal/checkers/windows/windows.go
 //go:embed internal/clusters/docker/addresses.go internal/clusters/docker/clean.go internal/clusters/docker/condition.go internal/clusters/docker/docker.go internal/clusters/docker/endpoint.go internal/clusters/docker/engine.go internal/clusters/docker/image.go internal/clusters/docker/inspect.go internal/clusters/docker/node.Dockerfile internal/clusters/docker/node.go internal/clusters/docker/userimage.go
@@ -118,7 +121,7 @@ import "embed"
 //go:embed internal/findings/known/conditions.go internal/findings/known/known.go internal/findings/known/occurrence.go internal/findings/known/suggest.go
 //go:embed internal/findings/known/shipped/dragonboat.yaml internal/findings/known/shipped/etcd-raft.yaml internal/findings/known/shipped/etcd.yaml internal/findings/known/shipped/hashicorp-raft.yaml internal/findings/known/shipped/nats.yaml internal/findings/known/shipped/shipped.go
 //go:embed internal/foreign/export/export.go
-//go:embed internal/foreign/historyfile/completions.go internal/foreign/historyfile/cut.go internal/foreign/historyfile/file.go internal/foreign/historyfile/final.go internal/foreign/historyfile/historyfile.go internal/foreign/historyfile/infer.go internal/foreign/historyfile/initial.go internal/foreign/historyfile/judge.go internal/foreign/historyfile/locks.go internal/foreign/historyfile/maelstrom.go internal/foreign/historyfile/prelude.go internal/foreign/historyfile/quoted.go internal/foreign/historyfile/results.go internal/foreign/historyfile/spool.go
+//go:embed internal/foreign/historyfile/completions.go internal/foreign/historyfile/cut.go internal/foreign/historyfile/digest.go internal/foreign/historyfile/file.go internal/foreign/historyfile/final.go internal/foreign/historyfile/historyfile.go internal/foreign/historyfile/infer.go internal/foreign/historyfile/initial.go internal/foreign/historyfile/judge.go internal/foreign/historyfile/locks.go internal/foreign/historyfile/maelstrom.go internal/foreign/historyfile/prelude.go internal/foreign/historyfile/quoted.go internal/foreign/historyfile/results.go internal/foreign/historyfile/spool.go
 //go:embed internal/foreign/stores/etcd.go internal/foreign/stores/etcd_checkers.go internal/foreign/stores/etcd_events.go internal/foreign/stores/etcd_watches.go internal/foreign/stores/results.go internal/foreign/stores/stores.go
 //go:embed internal/histories/files/files.go internal/histories/files/text.go
 //go:embed internal/histories/forms/forms.go internal/histories/forms/numbers.go

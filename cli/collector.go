@@ -8,9 +8,9 @@ import (
 
 // The bounds of the garbage between two collections of a check.
 const (
-	minGarbage   = 16 << 20
-	minGCPercent = 10
-	maxGCPercent = 400
+	minGarbage   = 32 << 20
+	minGCPercent = 25
+	maxGCPercent = 800
 )
 
 // paceCollections sets how much garbage may pile up, and repeats that after each collection. The runtime allows as much

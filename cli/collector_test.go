@@ -10,7 +10,7 @@ func TestTheGarbageOfACheckFollowsTheCostOfACollection(t *testing.T) {
 		want          int
 	}{
 		{"empty", 0, 0, maxGCPercent},
-		{"small", 8 * mib, 8 * mib, 200},
+		{"small", 8 * mib, 8 * mib, 400},
 		{"full of pointers", 500 * mib, 400 * mib, 100},
 		{"with some pointers", 500 * mib, 100 * mib, 40},
 		{"without pointers", 500 * mib, 0, minGCPercent},

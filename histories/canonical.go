@@ -2,7 +2,6 @@ package histories
 
 import (
 	"math/bits"
-	"slices"
 	"time"
 )
 
@@ -10,7 +9,7 @@ import (
 // spaces, no escapes in strings. It reports whether the line has this form; then e is the result of
 // decodeEvent.
 func (d *decoder) canonical(line []byte, e *Event) bool {
-	c := cursor{rest: line, decoder: d}
+	c := cursor{line: line, decoder: d}
 	*e = Event{}
 	c.must(`{"index":`)
 	e.Index = int(c.integer())
@@ -41,7 +40,7 @@ func (d *decoder) canonical(line []byte, e *Event) bool {
 		e.Node = c.text()
 	}
 	if c.skip(`}`) { // nearly every event ends here
-		return !c.bad && len(c.rest) == 0
+		return !c.bad && c.at == len(line)
 	}
 	if c.skip(`,"group":`) {
 		e.Group = c.text()
@@ -54,23 +53,27 @@ func (d *decoder) canonical(line []byte, e *Event) bool {
 	}
 	e.Final = c.skip(`,"final":true`)
 	c.must(`}`)
-	return !c.bad && len(c.rest) == 0
+	return !c.bad && c.at == len(line)
 }
 
 // cursor reads one line. After the first deviation it is bad and remains so.
 type cursor struct {
-	rest    []byte
+	line    []byte
+	at      int
 	decoder *decoder
 	bad     bool
 }
 
 func (c *cursor) skip(s string) bool {
-	if len(c.rest) < len(s) || string(c.rest[:len(s)]) != s {
+	if len(c.line)-c.at < len(s) || string(c.line[c.at:c.at+len(s)]) != s {
 		return false
 	}
-	c.rest = c.rest[len(s):]
+	c.at += len(s)
 	return true
 }
+
+// isAtText reports whether a string follows.
+func (c *cursor) isAtText() bool { return c.at < len(c.line) && c.line[c.at] == '"' }
 
 func (c *cursor) must(s string) {
 	if !c.skip(s) {
@@ -79,7 +82,7 @@ func (c *cursor) must(s string) {
 }
 
 func (c *cursor) process(e *Event) {
-	if len(c.rest) > 0 && c.rest[0] != '"' {
+	if !c.isAtText() {
 		e.Process = int(c.integer())
 		c.bad = c.bad || e.Process < 0
 		return
@@ -111,25 +114,17 @@ func (c *cursor) kind(e *Event) {
 
 // integer reads a number of at most 18 digits, which no int64 overflows.
 func (c *cursor) integer() int64 {
-	digits := c.rest
-	negative := len(digits) > 0 && digits[0] == '-'
-	if negative {
-		digits = digits[1:]
-	}
-	n, i := int64(0), 0
-	for i < len(digits) && digits[i]-'0' <= 9 {
-		n = 10*n + int64(digits[i]-'0')
-		i++
-		if i > 18 {
-			c.bad = true
-			return 0
-		}
+	negative := c.skip("-")
+	line, first := c.line, c.at
+	n, at := int64(0), first
+	for ; at < len(line) && line[at]-'0' <= 9; at++ {
+		n = 10*n + int64(line[at]-'0')
 	}
 	// JSON knows no number without a digit or with a leading zero.
-	if i == 0 || i > 1 && digits[0] == '0' {
+	if digits := at - first; digits == 0 || digits > 18 || digits > 1 && line[first] == '0' {
 		c.bad = true
 	}
-	c.rest = digits[i:]
+	c.at = at
 	if negative {
 		return -n
 	}
@@ -138,15 +133,15 @@ func (c *cursor) integer() int64 {
 
 // text reads a string of printable ASCII without escapes.
 func (c *cursor) text() string {
-	if len(c.rest) < 2 || c.rest[0] != '"' {
+	if !c.isAtText() {
 		c.bad = true
 		return ""
 	}
-	raw, hash := c.rest[1:], uint32(0)
+	raw, hash := c.line[c.at+1:], uint32(0)
 	for i, b := range raw {
 		switch {
 		case b == '"':
-			c.rest = raw[i+1:]
+			c.at += i + 2
 			return c.decoder.texts.intern(raw[:i], hash)
 		case b-' ' > '~'-' ' || b == '\\':
 			c.bad = true
@@ -179,41 +174,32 @@ func (c *cursor) plain() Value {
 
 // element reads an integer, or a string for which one stands.
 func (c *cursor) element() int64 {
-	if len(c.rest) > 0 && c.rest[0] == '"' {
+	if c.isAtText() {
 		return Word(c.text())
 	}
 	return c.integer()
 }
-
-// listChunk is the number of integers that share an allocation. A value keeps its whole chunk in memory,
-// so the chunk is small.
-const listChunk = 512
 
 // integers reads the rest of a list of integers, behind its bracket.
 func (c *cursor) integers() Value {
 	if c.skip("]") {
 		return Ints()
 	}
-	list := c.decoder.lists
-	start := len(list)
+	list := c.decoder.list[:0]
 	for more := true; more; more = !c.bad && c.skip(",") {
-		if len(list) == cap(list) {
-			moved := make([]int64, len(list)-start, max(listChunk, 2*(len(list)-start)))
-			copy(moved, list[start:])
-			list, start = moved, 0
-		}
 		list = append(list, c.element())
 	}
 	c.must("]")
-	c.decoder.lists = list
-	return Ints(list[start:len(list):len(list)]...)
+	c.decoder.list = list
+	return Ints(c.decoder.memory.lists.Clone(list)...)
 }
 
 // micros reads the rest of a list of micro-operations, behind both brackets.
 func (c *cursor) micros() Value {
 	list := c.decoder.steps[:0]
 	for first := true; !c.bad && (first || c.skip(",[")); first = false {
-		var m Micro
+		list = append(list, Micro{})
+		m := &list[len(list)-1]
 		m.F = c.text()
 		c.must(",")
 		m.Key = c.text()
@@ -223,11 +209,15 @@ func (c *cursor) micros() Value {
 			m.Revision = c.integer()
 		}
 		c.must("]")
-		list = append(list, m)
 	}
 	c.must("]")
 	c.decoder.steps = list
-	return Micros(slices.Clone(list)...)
+	if c.bad {
+		return Nil
+	}
+	v := c.decoder.memory.micros(len(list))
+	copy(*v.micros, list)
+	return v
 }
 
 // texts interns the names of keys, nodes and functions, so that a million events do not need a million

@@ -16,10 +16,11 @@ import (
 // parser, any other equivalent JSON goes through encoding/json: the reader must keep up with checkers
 // that take less than 100 ns per event.
 type decoder struct {
-	texts texts
-	lists []int64 // the rest of a chunk for the integers of values
-	steps []Micro // of the last transaction
-	line  []byte  // the last line without its spaces
+	texts  texts
+	memory valueMemory
+	list   []int64 // of the last list of integers
+	steps  []Micro // of the last transaction
+	line   []byte  // the last line without its spaces
 	// unknown has the first names of fields that an event does not have.
 	unknown []string
 }

@@ -132,15 +132,13 @@ func (p *Packer) value(b []byte, v *Value) []byte {
 
 // unpacker reads what a [Packer] wrote.
 type unpacker struct {
-	lines *lineReader // counts events as lines, for [Scanner.Left]
-	block []byte
-	at    int // in block
-	index int // of the next event
-	last  time.Duration
-	names nameTable
-	lists []int64   // the rest of a chunk for the integers of values
-	steps []Micro   // the same for micro-operations
-	heads [][]Micro // the same for the slices to which values point
+	lines  *lineReader // counts events as lines, for [Scanner.Left]
+	block  []byte
+	at     int // in block
+	index  int // of the next event
+	last   time.Duration
+	names  nameTable
+	memory valueMemory
 }
 
 // next reads an event. After the last one it returns io.EOF.
@@ -243,14 +241,10 @@ func (u *unpacker) value(v *Value) {
 	case integer:
 		v.n = u.number()
 	case integers:
-		size := int(u.number())
-		if len(u.lists) < size {
-			u.lists = make([]int64, max(listChunk, size))
-		}
-		v.list, u.lists = u.lists[:size:size], u.lists[size:]
+		v.list = u.memory.lists.Make(int(u.number()))
 		u.numbers(v.list)
 	case micros:
-		v.micros = u.newMicros(int(u.number()))
+		*v = u.memory.micros(int(u.number()))
 		for i := range *v.micros {
 			m := &(*v.micros)[i]
 			m.F, m.Key = u.name(), u.name()
@@ -258,20 +252,4 @@ func (u *unpacker) value(v *Value) {
 			m.Revision = u.number()
 		}
 	}
-}
-
-// newMicros returns a list of zero micro-operations. Like integers, they share small chunks of memory.
-func (u *unpacker) newMicros(size int) *[]Micro {
-	const chunk = 32
-	if len(u.steps) < size {
-		u.steps = make([]Micro, max(chunk, size))
-	}
-	if len(u.heads) == 0 {
-		u.heads = make([][]Micro, chunk)
-	}
-	list := &u.heads[0]
-	*list = u.steps[:size:size]
-	u.heads = u.heads[1:]
-	u.steps = u.steps[size:]
-	return list
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/capsize-raft/capsize/internal/base/chunks"
 )
 
 // Value is the argument or the result of an operation: nothing, an integer, a list of integers, or a
@@ -44,6 +46,20 @@ func Micros(list ...Micro) Value {
 		return Ints()
 	}
 	return Value{kind: micros, micros: &list}
+}
+
+// valueMemory has the memory for the values that a reader makes, because an allocation for each would be slow.
+type valueMemory struct {
+	lists chunks.Of[int64]
+	steps chunks.Of[Micro]
+	heads chunks.Of[[]Micro]
+}
+
+// micros returns a Value with n zero micro-operations, where n is positive.
+func (m *valueMemory) micros(n int) Value {
+	head := &m.heads.Make(1)[0]
+	*head = m.steps.Make(n)
+	return Value{kind: micros, micros: head}
 }
 
 // IsNil reports whether v is nothing.

@@ -30,7 +30,7 @@ func (*Revisions) Check(_ context.Context, run *checkers.Run) checkers.Result {
 
 // CheckFile is Check for a history in a file. It needs 32 bytes of memory for each operation.
 func (*Revisions) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
-	return judgeRevisions(run, OfFile(ctx, path))
+	return judgeRevisions(run, ofFile(ctx, path))
 }
 
 // statement is the value and the revision of a register by an operation.

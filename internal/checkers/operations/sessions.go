@@ -27,7 +27,7 @@ func (s *Sessions) Check(_ context.Context, run *checkers.Run) checkers.Result {
 
 // CheckFile is Check for a history in a file. It keeps only the last revisions of each process.
 func (s *Sessions) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
-	return s.judge(run, OfFile(ctx, path))
+	return s.judge(run, ofFile(ctx, path))
 }
 
 // compareSessions compares the operations of each process, and counts those with a revision. It adds each key that a

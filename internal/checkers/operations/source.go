@@ -32,34 +32,53 @@ func ofRun(run *checkers.Run) source {
 	}
 }
 
-// OfFile reads the history in a file, and keeps only the pending operations.
-func OfFile(ctx context.Context, path string) source {
+// ofFile reads the history in a file, and keeps only the pending operations.
+func ofFile(ctx context.Context, path string) source {
 	return func(each func(op *histories.Operation)) error {
 		// look is the number of events between two checks of the context.
-		const look = 1 << 16
+		const look = 1 << 12
 		file, err := histories.Scan(path)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = file.Close() }() // The file is only read.
-		var pairing histories.Pairing
-		var op histories.Operation
+		var stream Stream
 		for file.Next() {
 			e := file.Event()
 			if e.Index%look == 0 && ctx.Err() != nil {
 				return fmt.Errorf("read history %s: interrupted at event %d: %w", path, e.Index, context.Cause(ctx))
 			}
-			invoke := pairing.Add(e)
-			if invoke != nil {
-				op = histories.OperationOf(*invoke, *e)
-				op.Attempts -= declinedAttempts(e)
-				each(&op)
+			if op := stream.Add(e); op != nil {
+				each(op)
 			}
 		}
-		for _, invoke := range pairing.Pending() {
-			each(&histories.Operations([]histories.Event{*invoke})[0])
-		}
+		stream.End(each)
 		return file.Err()
+	}
+}
+
+// Stream turns events into operations, and keeps only the pending ones. Its zero value is ready for use.
+type Stream struct {
+	pairing histories.Pairing
+	op      histories.Operation
+}
+
+// Add takes the next event, and returns the operation that it completes, or else nil. The operation is valid until the
+// next call, and its Attempts leave out the requests that certainly had no effect.
+func (s *Stream) Add(e *histories.Event) *histories.Operation {
+	invoke := s.pairing.Add(e)
+	if invoke == nil {
+		return nil
+	}
+	s.op = histories.OperationOf(*invoke, *e)
+	s.op.Attempts -= declinedAttempts(e)
+	return &s.op
+}
+
+// End calls each with the operations that have no completion.
+func (s *Stream) End(each func(op *histories.Operation)) {
+	for _, invoke := range s.pairing.Pending() {
+		each(&histories.Operations([]histories.Event{*invoke})[0])
 	}
 }
 

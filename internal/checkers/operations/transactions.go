@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"runtime"
 	"slices"
 	"strings"
@@ -46,7 +45,15 @@ func (t *Transactions) Check(ctx context.Context, run *checkers.Run) checkers.Re
 func (t *Transactions) CheckFile(ctx context.Context, run *checkers.Run, path string) (checkers.Result, error) {
 	// Without a collection, the next checker's garbage would pile up to twice the size of this one's graph.
 	defer runtime.GC()
-	return t.judge(ctx, run, func(ctx context.Context) source { return OfFile(ctx, path) })
+	return t.judge(ctx, run, func(ctx context.Context) source { return ofFile(ctx, path) })
+}
+
+// CheckLog is CheckFile for a caller that has added all operations of the file to a log. It reads the file only for the
+// operations of violations.
+func (t *Transactions) CheckLog(
+	ctx context.Context, run *checkers.Run, log *TransactionLog, path string,
+) (checkers.Result, error) {
+	return t.judgeLog(ctx, run, log, time.Now(), func(ctx context.Context) source { return ofFile(ctx, path) })
 }
 
 func (t *Transactions) judge(
@@ -76,18 +83,27 @@ func (t *Transactions) judge(
 		return checkers.Result{Verdict: checkers.Unknown, Summary: summary, Unfinished: true}, nil
 	case err != nil:
 		return checkers.Result{}, err
+	}
+	return t.judgeLog(ctx, run, read, started, of)
+}
+
+func (t *Transactions) judgeLog(
+	ctx context.Context, run *checkers.Run, read *TransactionLog, started time.Time, of func(context.Context) source,
+) (checkers.Result, error) {
+	switch {
 	case read.invalid != "":
 		return checkers.Result{Verdict: checkers.Unknown, Summary: read.invalid}, nil
 	case ctx.Err() != nil:
 		return checkers.Result{Verdict: checkers.Unknown, Summary: "the check was interrupted"}, nil
 	}
+	read.txns.SortByID()
 	loaded := memory.Begin(t.Limits.Memory)
 	defer loaded.End()
 	checked := read.txns.Check(transactions.Options{Model: t.Model, Keys: t.Keys, Limit: transactions.Limit{
 		Time: t.Limits.Timeout, Elapsed: time.Since(started), Interrupted: ctx.Done(),
 		Memory: int64(t.Limits.Memory), Used: int64(t.Limits.Memory) - loaded.Room(),
 	}})
-	operations, err := operationsOf(of(ctx), &read.txns, checked.Anomalies)
+	operations, err := operationsOf(ctx, of, &read.txns, checked.Anomalies)
 	if err != nil {
 		return checkers.Result{}, err
 	}
@@ -100,52 +116,65 @@ func (t *Transactions) judge(
 	return result, nil
 }
 
-// transactionHistory is what a history has of transactions.
-type transactionHistory struct {
-	// txns has the transactions in the order of their invocations.
+// TransactionLog is what a history has of transactions. Its zero value is empty.
+type TransactionLog struct {
 	txns transactions.History
 	// hasRead is true if one of them has the result of a read.
 	hasRead bool
-	// invalid describes the first invalid transaction. It is empty if there is none.
-	invalid string
+	// invalid describes the first invalid transaction, which the event invalidAt has invoked. It is empty if there is
+	// none.
+	invalid   string
+	invalidAt int
 	// mismatch describes a transaction whose answer has other steps than its request. It is empty if there is none.
 	mismatch string
+	buffer   []transactions.Micro
 }
+
+// Add adds an operation if it is a transaction.
+func (l *TransactionLog) Add(op *histories.Operation) {
+	if op.F != checkers.Txn {
+		return
+	}
+	txn, err := transactionOf(op, l.buffer)
+	if err != nil && (l.IsValid() || op.Invoked < l.invalidAt) {
+		l.invalidAt = op.Invoked
+		l.invalid = fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
+	}
+	if l.mismatch == "" && op.Type == histories.OK && !repeatsSteps(op) {
+		l.mismatch = fmt.Sprintf("the answer to a transaction has other steps than its request, so it is unknown what "+
+			"the system did: process %d%s sent %.200s and got %.200s", op.Process, checkers.On(*op), op.Input, op.Output)
+	}
+	l.txns.Add(txn)
+	l.hasRead = l.hasRead || hasRead(txn)
+	l.buffer = txn.Micros
+}
+
+// IsValid reports whether all transactions consist of reads, writes and appends.
+func (l *TransactionLog) IsValid() bool { return l.invalid == "" }
+
+// Bytes estimates the size of the log.
+func (l *TransactionLog) Bytes() int64 { return l.txns.Bytes() }
 
 // transactionsOf reads the transactions of a history. It calls mayContinue regularly, and ignores the remaining
 // operations once that returns false.
-func transactionsOf(history source, mayContinue func() bool) (*transactionHistory, error) {
+func transactionsOf(history source, mayContinue func() bool) (*TransactionLog, error) {
 	// look is the number of transactions between two calls of mayContinue.
 	const look = 1 << 12
-	read := new(transactionHistory)
-	first := math.MaxInt // This is the invocation of the first invalid transaction.
+	read := new(TransactionLog)
 	count := 0
-	var buffer []transactions.Micro
 	err := history(func(op *histories.Operation) {
 		if op.F != checkers.Txn || count > 0 && count%look == 0 && !mayContinue() {
 			return
 		}
 		count++
-		txn, err := transactionOf(op, buffer)
-		if err != nil && op.Invoked < first {
-			first = op.Invoked
-			read.invalid = fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
-		}
-		if read.mismatch == "" && op.Type == histories.OK && !repeatsSteps(op) {
-			read.mismatch = fmt.Sprintf("the answer to a transaction has other steps than its request, so it is unknown what "+
-				"the system did: process %d%s sent %.200s and got %.200s", op.Process, checkers.On(*op), op.Input, op.Output)
-		}
-		read.txns.Add(txn)
-		read.hasRead = read.hasRead || hasRead(txn)
-		buffer = txn.Micros
+		read.Add(op)
 	})
-	read.txns.SortByID()
 	return read, err
 }
 
-// operationsOf returns the operations of anomalies by their position in txns.
+// operationsOf returns the operations of anomalies by their position in txns. It stops reading after the last one.
 func operationsOf(
-	history source, txns *transactions.History, anomalies []transactions.Anomaly,
+	ctx context.Context, of func(context.Context) source, txns *transactions.History, anomalies []transactions.Anomaly,
 ) (map[int]histories.Operation, error) {
 	if len(anomalies) == 0 {
 		return nil, nil
@@ -156,12 +185,20 @@ func operationsOf(
 			positions[txns.ID(at)] = at
 		}
 	}
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
 	operations := make(map[int]histories.Operation)
-	err := history(func(op *histories.Operation) {
+	err := of(reading)(func(op *histories.Operation) {
 		if at, is := positions[op.Invoked]; is {
 			operations[at] = *op
 		}
+		if len(operations) == len(positions) {
+			stop()
+		}
 	})
+	if len(operations) == len(positions) {
+		return operations, nil
+	}
 	return operations, err
 }
 
@@ -287,9 +324,15 @@ func orderOf(a transactions.Anomaly) []checkers.Precedence {
 func repeatsSteps(op *histories.Operation) bool {
 	asked, _ := op.Input.Micros()
 	done, _ := op.Output.Micros()
-	return slices.EqualFunc(asked, done, func(a, b histories.Micro) bool {
-		return a.F == b.F && a.Key == b.Key && (a.F == "r" || a.Value.Equal(b.Value))
-	})
+	if len(asked) != len(done) {
+		return false
+	}
+	for i := range asked {
+		if a, b := &asked[i], &done[i]; a.F != b.F || a.Key != b.Key || a.F != "r" && !a.Value.Equal(b.Value) {
+			return false
+		}
+	}
+	return true
 }
 
 // hasRead reports whether a transaction has the result of a read.
@@ -317,7 +360,9 @@ func transactionOf(op *histories.Operation, buffer []transactions.Micro) (transa
 	txn.Micros = buffer[:0]
 	for i := range micros {
 		m := &micros[i]
-		micro := transactions.Micro{F: m.F, Key: m.Key, Nil: m.Value.IsNil()}
+		txn.Micros = append(txn.Micros, transactions.Micro{})
+		micro := &txn.Micros[i]
+		micro.F, micro.Key, micro.Nil = m.F, m.Key, m.Value.IsNil()
 		single, isSingle := m.Value.Int()
 		list, isList := m.Value.Ints()
 		switch {
@@ -332,7 +377,6 @@ func transactionOf(op *histories.Operation, buffer []transactions.Micro) (transa
 		case isList:
 			micro.List, micro.Nil = list, true
 		}
-		txn.Micros = append(txn.Micros, micro)
 	}
 	return txn, nil
 }

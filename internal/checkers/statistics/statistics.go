@@ -14,8 +14,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/memory"
+	"github.com/capsize-raft/capsize/internal/base/radix"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/checkers/operations"
 )
 
 // Stats counts the clients' operations. A run with too few successful ones is unknown. If there is a minimum, so is
@@ -30,29 +31,37 @@ func (*Stats) Name() string { return "statistics" }
 
 // Check counts outcomes, latencies and rates.
 func (s *Stats) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	c, operations := make(counter), histories.Operations(run.History)
-	var updates updateCounts
+	operations := histories.Operations(run.History)
+	var t Tally
 	for i := range operations {
-		c.add(&operations[i])
-		updates.add(&operations[i])
+		t.Add(&operations[i])
 	}
 	calm := calmLatencies(run.History, operations)
 	statistics := &checkers.Statistics{
-		Operations: c.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
+		Operations: t.counter.counts(), Phases: phases(run.History), Under: underFaults(run.History, operations),
 		CalmOK: len(calm), CalmP99: quantile(calm, 0.99),
 	}
-	return s.result(statistics, cmp.Or(updates.noneSucceeded(), readOnly(run.History, operations)))
+	return s.result(statistics, cmp.Or(t.updates.noneSucceeded(), readOnly(run.History, operations)))
 }
 
-// CheckFile counts outcomes and latencies.
-func (s *Stats) CheckFile(ctx context.Context, _ *checkers.Run, path string) (checkers.Result, error) {
-	c := make(counter)
-	var updates updateCounts
-	err := operations.OfFile(ctx, path)(func(op *histories.Operation) {
-		c.add(op)
-		updates.add(op)
-	})
-	return s.result(&checkers.Statistics{Operations: c.counts()}, updates.noneSucceeded()), err
+// Tally counts the operations of a history that is not in memory. Its zero value is empty.
+type Tally struct {
+	counter counter
+	updates updateCounts
+}
+
+// Add counts an operation.
+func (t *Tally) Add(op *histories.Operation) {
+	if t.counter == nil {
+		t.counter = make(counter)
+	}
+	t.counter.add(op)
+	t.updates.add(op)
+}
+
+// CheckTally is like Check, but knows only outcomes and latencies.
+func (s *Stats) CheckTally(t *Tally) checkers.Result {
+	return s.result(&checkers.Statistics{Operations: t.counter.counts()}, t.updates.noneSucceeded())
 }
 
 // result judges the statistics. onlyReads is empty unless the system has answered nothing but reads.
@@ -108,7 +117,7 @@ func (c counter) add(op *histories.Operation) {
 	switch op.Type {
 	case histories.OK:
 		n.OK++
-		n.latencies = append(n.latencies, op.Return-op.Call)
+		n.latencies = append(memory.Grow(n.latencies, 1), op.Return-op.Call)
 	case histories.Fail:
 		n.Fail++
 		if op.Refused {
@@ -125,8 +134,8 @@ func (c counter) counts() map[string]checkers.Counts {
 	for f, n := range c {
 		all.OK, all.Fail, all.Info = all.OK+n.OK, all.Fail+n.Fail, all.Info+n.Info
 		all.Refused += n.Refused
-		all.latencies = append(all.latencies, n.latencies...)
 		byName[f] = n.measured()
+		all.latencies = append(memory.Grow(all.latencies, len(n.latencies)), n.latencies...)
 	}
 	byName[""] = all.measured()
 	return byName
@@ -134,7 +143,7 @@ func (c counter) counts() map[string]checkers.Counts {
 
 // measured returns the counts with the latencies.
 func (n *tally) measured() checkers.Counts {
-	slices.Sort(n.latencies)
+	new(radix.Sorter[time.Duration]).Sort(n.latencies, func(d *time.Duration) int64 { return int64(*d) })
 	n.P50, n.P90 = quantile(n.latencies, 0.5), quantile(n.latencies, 0.9)
 	n.P99, n.Max = quantile(n.latencies, 0.99), quantile(n.latencies, 1)
 	return n.Counts

@@ -24,14 +24,22 @@ const stepsPerCheck = 4096
 // step counts n small pieces of work and reports whether the check may continue.
 func (b *budget) step(n int) bool {
 	b.steps += n
-	if b.spent == "" && b.steps >= stepsPerCheck {
-		b.steps = 0
-		if b.limit.Time > 0 && time.Since(b.started) >= b.limit.Time {
-			b.spent = fmt.Sprintf("the time limit of %s ended", b.limit.Time)
-		}
-		b.pollInterruption()
+	if b.steps >= stepsPerCheck {
+		b.poll()
 	}
 	return b.spent == ""
+}
+
+// poll ends the check if its time is over, or if it was interrupted.
+func (b *budget) poll() {
+	b.steps = 0
+	if b.over() {
+		return
+	}
+	if b.limit.Time > 0 && time.Since(b.started) >= b.limit.Time {
+		b.spent = fmt.Sprintf("the time limit of %s ended", b.limit.Time)
+	}
+	b.pollInterruption()
 }
 
 // pollInterruption ends the check if it was interrupted.

@@ -1,5 +1,7 @@
 package transactions
 
+import "github.com/capsize-raft/capsize/internal/base/memory"
+
 // mode restricts how a cycle may use rw edges.
 type mode uint8
 
@@ -42,23 +44,29 @@ func (w walk) take(state int32, k kind) (int32, bool) {
 // for a nonadjacent walk, the numbers of the places. It is Tarjan's algorithm (Depth-First Search and
 // Linear Graph Algorithms, 1972) with an explicit stack.
 func (c *check) components(g *csr, w walk) [][]int32 {
-	width := int32(1)
+	return c.componentsFrom(g, w, func(int32) bool { return true })
+}
+
+// componentsFrom returns the components that can be reached from the places for which isRoot is true.
+func (c *check) componentsFrom(g *csr, w walk, isRoot func(place int32) bool) [][]int32 {
+	var t tarjan
 	if w.mode == nonadjacent {
-		width = 2
+		t.stateBits = 1
 	}
-	n := int32(len(g.txn)) * width
-	t := tarjan{order: make([]int32, n), low: make([]int32, n)}
-	for place := range n {
-		if t.order[place] == 0 {
-			if !c.explore(g, w, width, place, &t) {
-				return nil
-			}
+	places := (len(g.start) - 1) << t.stateBits
+	t.order = memory.Make[int32](places)
+	t.low = memory.Make[int32](places)
+	for place := range int32(places) {
+		if t.order[place] == 0 && isRoot(place) && !c.explore(g, w, place, &t) {
+			return nil
 		}
 	}
 	return t.found
 }
 
 type tarjan struct {
+	stateBits uint8 // A place is its node, followed by this many bits of its state.
+
 	order []int32 // the order of the first visits, from 1; 0: not visited
 	low   []int32 // the first place on the stack that is reachable from here
 	count int32
@@ -72,29 +80,29 @@ type visit struct{ place, next int32 }
 // closed is the low of a place with a known component.
 const closed = int32(1<<31 - 1)
 
-func (t *tarjan) enter(g *csr, place, width int32) {
+func (t *tarjan) enter(g *csr, place int32) {
 	t.count++
 	t.order[place], t.low[place] = t.count, t.count
 	t.open = append(t.open, place)
-	t.path = append(t.path, visit{place, g.start[place/width]})
+	t.path = append(t.path, visit{place, g.start[place>>t.stateBits]})
 }
 
-func (c *check) explore(g *csr, w walk, width, root int32, t *tarjan) bool {
-	t.enter(g, root, width)
+func (c *check) explore(g *csr, w walk, root int32, t *tarjan) bool {
+	t.enter(g, root)
 	for len(t.path) > 0 {
 		at := &t.path[len(t.path)-1]
 		place := at.place
-		node := place / width
+		node := place >> t.stateBits
 		if at.next < g.start[node+1] {
 			e := at.next
 			at.next++
-			state, ok := w.take(place%width, g.kind[e])
+			state, ok := w.take(place-node<<t.stateBits, g.kind[e])
 			if !ok {
 				continue
 			}
-			to := g.to[e]*width + state
+			to := g.to[e]<<t.stateBits + state
 			if t.order[to] == 0 {
-				t.enter(g, to, width)
+				t.enter(g, to)
 			} else {
 				t.low[place] = min(t.low[place], t.low[to])
 			}

@@ -1,11 +1,13 @@
 package transactions
 
 import (
-	"cmp"
 	"runtime"
 	"slices"
 
+	"github.com/capsize-raft/capsize/internal/base/intmap"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/memory"
+	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // addOrders completes the graph with the order within processes and that of real time, and notes its size.
@@ -13,7 +15,7 @@ func (c *check) addOrders() {
 	calls := c.byCall()
 	c.processEdges(calls)
 	c.realtimeEdges(calls)
-	c.found.Edges = len(c.edges)
+	c.found.Edges = c.counted
 	for t := range c.txns {
 		if c.happened[t] {
 			c.found.Txns++
@@ -36,15 +38,24 @@ func (c *check) searchByVersions() {
 		return
 	}
 	edges, nodes, reasons, used := len(c.edges), c.nodes, len(c.reasons), c.used
+	var keys []bool
 	// with replaces the edges of an order of versions, and reports whether there are any.
 	with := func(order versionOrder, keep func([]succession) []succession) bool {
 		c.edges, c.nodes, c.reasons, c.used = c.edges[:edges], nodes, c.reasons[:reasons], used
-		c.eachKey(order, func(k int32, found []succession) { c.follow(k, keep(found)) })
+		c.eachKey(keys, order, func(k int32, found []succession) { c.follow(k, keep(found)) })
 		return len(c.edges) > edges
 	}
-	if !with(c.realtimeVersions, direct) || !c.hasCycle() {
-		return // the order of sessions is part of the order of time, so it has no cycle either
+	if !with(c.allVersions, c.direct) {
+		return
 	}
+	// Each edge of the following searches is a path in this graph, so their cycles lie within its components.
+	components := c.cyclic(every[2])
+	if len(components) == 0 {
+		return
+	}
+	c.edges = c.edges[:edges]
+	keys = c.restrictTo(components)
+	edges = len(c.edges)
 	for _, by := range [...]struct {
 		order   versionOrder
 		level   level
@@ -55,7 +66,7 @@ func (c *check) searchByVersions() {
 	} {
 		// A read of a replaced value is a better explanation than a cycle of writes, so the versions that writes
 		// alone prove come first.
-		for _, keep := range [...]func([]succession) []succession{byWrites, distinct} {
+		for _, keep := range [...]func([]succession) []succession{c.byWrites, c.distinct} {
 			if c.violated(by.assumed) || c.over() {
 				return
 			}
@@ -65,9 +76,29 @@ func (c *check) searchByVersions() {
 	}
 }
 
-// byWrites keeps the successions whose newer version was observed by its own writer.
-func byWrites(found []succession) []succession {
-	return slices.DeleteFunc(found, func(s succession) bool { return s.to != s.in })
+// restrictTo removes the edges that have an end outside of some components, and returns which keys the transactions of
+// the components use.
+func (c *check) restrictTo(components [][]int32) (keys []bool) {
+	keys = make([]bool, len(c.keys))
+	isInside := make([]bool, c.nodes)
+	for _, nodes := range components {
+		for _, v := range nodes {
+			isInside[v] = true
+			if c.txnOf(v) == none {
+				continue
+			}
+			for _, k := range c.key[c.txns[v].first:c.txns[v].end] {
+				keys[k] = true
+			}
+		}
+	}
+	c.edges = slices.DeleteFunc(c.edges, func(e edge) bool { return !isInside[e.from] || !isInside[e.to] })
+	return keys
+}
+
+// byWrites keeps the distinct successions whose newer version was observed by its own writer.
+func (c *check) byWrites(found []succession) []succession {
+	return c.distinct(slices.DeleteFunc(found, func(s succession) bool { return s.to != s.in }))
 }
 
 // level is a set of orders that a cycle may use beside the dependencies.
@@ -105,36 +136,50 @@ func (c *check) processEdges(calls []int32) {
 
 // eachInProcess visits each transaction that follows a completed one in its process, with the last such one.
 func (c *check) eachInProcess(calls []int32, visit func(before, t int32)) {
-	last := make(map[int]int32)
+	var last intmap.Map[int32]
 	for _, t := range calls {
 		p := c.txns[t].Process
-		if before, any := last[p]; any && c.returned(before) < c.txns[t].Call {
+		if before, any := last.Get(p); any && c.returned(before) < c.txns[t].Call {
 			visit(before, t)
 		}
 		if c.txns[t].Type == OK {
-			last[p] = t
+			last.Set(p, t)
 		}
 	}
 }
 
 // byCall returns the transactions that took effect in the order of their calls.
 func (c *check) byCall() []int32 {
-	calls := make([]int32, 0, len(c.txns))
+	calls := memory.Make[int32](len(c.txns))[:0]
 	for t := range c.txns {
 		if c.happened[t] {
 			calls = append(calls, int32(t))
 		}
 	}
-	slices.SortStableFunc(calls, func(a, b int32) int { return cmp.Compare(c.txns[a].Call, c.txns[b].Call) })
+	new(radix.Sorter[int32]).Sort(calls, func(t *int32) int64 { return c.txns[*t].Call })
 	return calls
+}
+
+// byReturn returns the committed transactions in the order of their returns. The caller must not change them.
+func (c *check) byReturn() []int32 {
+	if c.committed != nil {
+		return c.committed
+	}
+	c.committed = memory.Make[int32](len(c.txns))[:0]
+	for t := range c.txns {
+		if c.txns[t].Type == OK {
+			c.committed = append(c.committed, int32(t))
+		}
+	}
+	new(radix.Sorter[int32]).Sort(c.committed, func(t *int32) int64 { return c.txns[*t].Return })
+	return c.committed
 }
 
 // realtimeEdges adds the order of real time with a linear number of edges: a chain of auxiliary nodes
 // represents time, with a node between returns and calls. Each completed transaction leads to the next
 // node, and the last node before a call leads to the called transaction.
 func (c *check) realtimeEdges(calls []int32) {
-	returns := slices.Clone(calls)
-	slices.SortStableFunc(returns, func(a, b int32) int { return cmp.Compare(c.returned(a), c.returned(b)) })
+	returns := c.byReturn()
 	now, used := none, true // the last node, and whether a transaction was called after it was added
 	for _, t := range calls {
 		for len(returns) > 0 && c.returned(returns[0]) < c.txns[t].Call {
@@ -159,15 +204,12 @@ func (c *check) realtimeEdges(calls []int32) {
 // given shape. Of each component it reports the cycle with the fewest orders and the worst shape. A cycle with more
 // orders and a worse shape may rule out further models; it is reported if one of them is that of the options.
 func (c *check) search(least uint8, levels ...level) {
-	if !c.hasCycle() {
-		return
-	}
 	components := c.cyclic(levels[len(levels)-1])
 	if len(components) == 0 {
 		return
 	}
 	// One graph for all components: no cycle connects two of them.
-	place := slices.Repeat([]int32{none}, int(c.nodes))
+	place := memory.Filled(int(c.nodes), none)
 	var inside []int32
 	for _, nodes := range components {
 		for _, v := range nodes {
@@ -216,42 +258,30 @@ func (c *check) collectGarbage() {
 	}
 }
 
-// hasCycle reports whether the whole graph has any cycle. It removes nodes without predecessors for as long as there
-// are some (Kahn, Topological Sorting of Large Networks, 1962), which takes half the time and memory of [check.cyclic].
-func (c *check) hasCycle() bool {
+// cyclic returns the components of the whole graph with cycles of any shape, on a level. It first removes nodes without
+// predecessors for as long as there are some (Kahn, Topological Sorting of Large Networks, 1962), which is faster than
+// the search for components and leaves nothing of a correct history.
+func (c *check) cyclic(l level) [][]int32 {
 	if !c.take(int64(c.nodes) * 16) {
-		return false
+		return nil
 	}
 	c.collectGarbage()
-	start := make([]int32, c.nodes+1) // by node: its first successor
-	predecessors := make([]int32, c.nodes)
-	for i := range c.edges {
-		start[c.edges[i].from]++
-		predecessors[c.edges[i].to]++
-	}
-	for v := range c.nodes {
-		start[v+1] += start[v]
-	}
-	successors := make([]int32, len(c.edges))
-	for i := range c.edges {
-		e := &c.edges[i]
-		start[e.from]--
-		successors[start[e.from]] = e.to
-	}
+	g, predecessors := c.successors(l.orders | ww | wr | rw)
 	var free []int32
 	for v, n := range predecessors {
-		if n == 0 {
+		if n == 0 && g.start[v] < g.start[v+1] {
 			free = append(free, int32(v))
 		}
 	}
-	left := c.nodes
-	for ; len(free) > 0; left-- {
+	left := len(g.to)
+	for len(free) > 0 {
 		v := free[len(free)-1]
 		free = free[:len(free)-1]
-		next := successors[start[v]:start[v+1]]
+		next := g.to[g.start[v]:g.start[v+1]]
 		if !c.step(1 + len(next)) {
-			return false
+			return nil
 		}
+		left -= len(next)
 		for _, to := range next {
 			predecessors[to]--
 			if predecessors[to] == 0 {
@@ -259,19 +289,34 @@ func (c *check) hasCycle() bool {
 			}
 		}
 	}
-	return left > 0
+	if left == 0 {
+		return nil
+	}
+	g.kind = make([]kind, len(g.to)) // All edges are onward, so that any walk takes them.
+	return c.componentsFrom(g, walk{}, func(v int32) bool { return predecessors[v] > 0 })
 }
 
-// cyclic returns the components of the whole graph with cycles of any shape, on a level. It takes the place of
-// [check.hasCycle] in the budget of memory.
-func (c *check) cyclic(l level) [][]int32 {
-	c.collectGarbage()
-	txn := make([]int32, c.nodes)
-	for v := range txn {
-		txn[v] = c.txnOf(int32(v))
+// successors returns the ends of the edges with some kinds, and the number of those that end at each node.
+func (c *check) successors(kinds kind) (g *csr, predecessors []int32) {
+	start := memory.Make[int32](int(c.nodes) + 1)
+	predecessors = memory.Make[int32](int(c.nodes))
+	for i := range c.edges {
+		if e := &c.edges[i]; e.kind&^kinds == 0 {
+			start[e.from]++
+			predecessors[e.to]++
+		}
 	}
-	whole := compress(c.edges, func(v int32) int32 { return v }, txn)
-	return c.components(whole, walk{l.orders | ww | wr | rw, plain})
+	for v := range c.nodes {
+		start[v+1] += start[v]
+	}
+	to := memory.Make[int32](int(start[c.nodes]))
+	for i := len(c.edges) - 1; i >= 0; i-- {
+		if e := &c.edges[i]; e.kind&^kinds == 0 {
+			start[e.from]--
+			to[start[e.from]] = e.to
+		}
+	}
+	return &csr{start: start, to: to}, predecessors
 }
 
 // txnOf returns the transaction of a node; none for an auxiliary one.

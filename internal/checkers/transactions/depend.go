@@ -4,15 +4,20 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // depend adds the edges of Adya's dependency graph (4.4.1): write, read and anti-dependencies.
 func (c *check) depend() {
 	c.collectGarbage()
 	c.nodes = int32(len(c.txns))
-	// Usually a write has one edge, a read two, and a transaction four with processes and real time. The order of a
-	// register's versions takes more. Memory that remains unused is never touched.
-	c.edges = make([]edge, 0, 2*len(c.of)-len(c.writes)+4*len(c.txns)+2*c.registerMicros())
+	c.updates = memory.Filled(len(c.txns), none)
+	if !c.isOnlyCounted {
+		// Usually a write has one edge, a read two, and a transaction four with processes and real time. The order of a
+		// register's versions takes more. Memory that remains unused is never touched.
+		c.edges = memory.Make[edge](2*len(c.of) - len(c.writes) + 4*len(c.txns) + 2*c.registerMicros())[:0]
+	}
 	for k := range c.keys {
 		key := &c.keys[k]
 		if c.over() {
@@ -56,8 +61,8 @@ func (c *check) dependList(k int32) {
 	if order.agreed > 0 && order.whole {
 		last = append(last, source{writers[order.agreed-1], ww})
 	}
-	updates := c.updates(k)
-	read := make([]reading, 0, len(updates))
+	c.findUpdates(k)
+	read := c.readings[:0]
 	for _, at := range c.keys[k].reads {
 		if order.tainted[at] || !c.step(1) {
 			continue
@@ -73,7 +78,7 @@ func (c *check) dependList(k int32) {
 		if len(seen) > order.agreed {
 			continue // the next element is unknown
 		}
-		if last, both := updates[t]; both && last == at {
+		if c.updates[t] == at {
 			read = append(read, reading{version: int32(len(seen)), txn: t})
 		}
 		next := len(seen)
@@ -86,7 +91,8 @@ func (c *check) dependList(k int32) {
 			last = append(last, source{t, rw})
 		}
 	}
-	c.lostUpdates(k, sortReadings(read))
+	c.readings = read
+	c.lostUpdates(k, c.sortReadings(read))
 	if order.whole {
 		c.fan(distinctSources(last), c.unreadAppends(k), k)
 	}
@@ -132,25 +138,23 @@ func (c *check) unreadAppends(k int32) []sink {
 	return sinks
 }
 
-// updates returns, for each committed transaction that wrote a key after reading it, the last read
+// findUpdates notes in c.updates, for each committed transaction that wrote a key after reading it, the last read
 // before the first write. A read of a list also shows the version on which an earlier append was made, so
-// it counts if there is no read before.
-func (c *check) updates(k int32) map[int32]int32 {
-	updates := make(map[int32]int32)
+// it counts if there is no read before. Other transactions keep their reads of other keys.
+func (c *check) findUpdates(k int32) {
 	for _, w := range c.keys[k].writes {
 		wrote := &c.writes[w]
 		if at := c.seen[wrote.micro]; at != none && c.own[wrote.micro] == none && c.txns[wrote.txn].Type == OK {
-			updates[wrote.txn] = at
+			c.updates[wrote.txn] = at
 		}
 	}
 	if c.keys[k].list {
 		for _, at := range c.keys[k].reads {
 			if c.own[at] != none && c.seen[at] == none {
-				updates[c.of[at]] = at
+				c.updates[c.of[at]] = at
 			}
 		}
 	}
-	return updates
 }
 
 // reading is a transaction that read a version of the current key.
@@ -161,8 +165,8 @@ type reading struct{ version, txn int32 }
 // versions differently, but then the read and the write of To are a G1c, which rules out the same models
 // as an rw edge.
 func (c *check) dependRegister(k int32) {
-	updates := c.updates(k)
-	read := make([]reading, 0, len(c.keys[k].reads))
+	c.findUpdates(k)
+	read := c.readings[:0]
 	for _, at := range c.keys[k].reads {
 		if c.own[at] != none || !c.step(1) {
 			continue
@@ -179,18 +183,18 @@ func (c *check) dependRegister(k int32) {
 		}
 		read = append(read, reading{from, t})
 	}
-	read = sortReadings(read)
+	c.readings = read
+	read = c.sortReadings(read)
 	var rewrites []reading
 	for _, r := range read {
-		if at, ok := updates[r.txn]; ok {
+		if at := c.updates[r.txn]; at != none && c.key[at] == k {
 			if from, known := c.versionRead(at); known && from == r.version {
 				rewrites = append(rewrites, r)
 			}
 		}
 	}
 	c.lostUpdates(k, rewrites)
-	var readers []source
-	var writers []sink
+	readers, writers := c.sources, c.sinks
 	for len(read) > 0 {
 		of := read[0].version
 		readers = readers[:0]
@@ -206,6 +210,7 @@ func (c *check) dependRegister(k int32) {
 		}
 		c.fan(readers, writers, k)
 	}
+	c.sources, c.sinks = readers, writers
 }
 
 // versionRead returns the transaction that wrote the version a read returned, none if the register was
@@ -232,14 +237,9 @@ func (c *check) registerWriters(k int32) []sink {
 	return sinks
 }
 
-// sortReadings sorts by version and transaction, and removes duplicates.
-func sortReadings(read []reading) []reading {
-	slices.SortFunc(read, func(a, b reading) int {
-		if a.version != b.version {
-			return int(a.version - b.version)
-		}
-		return int(a.txn - b.txn)
-	})
+// sortReadings sorts readings by version and removes duplicates. They must be in the order of their transactions.
+func (c *check) sortReadings(read []reading) []reading {
+	c.readingSorter.Sort(read, func(r *reading) int64 { return int64(r.version) })
 	return slices.Compact(read)
 }
 

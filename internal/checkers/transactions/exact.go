@@ -22,7 +22,7 @@ var searched = [...]Model{
 const (
 	maxSearchSteps    = 300_000_000            // one or two seconds
 	searchStepsPerTxn = 4000                   // in addition; the histories of most correct stores need a fraction of that
-	firstStepsPerTxn  = searchStepsPerTxn / 10 // all that the attempt before the cycle search has
+	firstStepsPerTxn  = searchStepsPerTxn / 10 // all that a model has for which nobody has asked
 )
 
 // The estimated sizes of the input of the search in bytes, with the copies of its parts.
@@ -30,22 +30,6 @@ const (
 	searchBytesPerTxn   = 200
 	searchBytesPerMicro = 48
 )
-
-// findsStrictOrder briefly searches for a strictly serial order of a history of registers. The absence of cycles does
-// not prove such a history valid, but an order does prove that there are no cycles, so a correct store needs only this
-// search. It has few steps, because it delays the cycle search, which explains a violation better.
-func (c *check) findsStrictOrder() bool {
-	hasLists := slices.ContainsFunc(c.keys, func(k keyIndex) bool { return k.list })
-	needsOrder := c.options.Model.Implies(SnapshotIsolation)
-	if hasLists || !needsOrder || c.violated(StrictSerializable) || c.over() || !c.hasSearchMemory() {
-		return false
-	}
-	options := c.searchOptions(StrictSerializable)
-	options.MaxSteps = firstStepsPerTxn
-	options.StepsPerTxn = firstStepsPerTxn
-	history, _ := c.polygraph()
-	return polygraph.CheckParts(history, options).Outcome == polygraph.Legal
-}
 
 // decide tries to prove or to refute the model of the options, unless a cycle has refuted it.
 func (c *check) decide() {

@@ -129,12 +129,14 @@ func TestLongerHistoriesOfCorrectStoresAreProven(t *testing.T) {
 }
 
 func TestTheCycleSearchStandsIfTheSearchHasNoMemory(t *testing.T) {
-	txns := traffic(2000, 10, true)
-	if result := Check(txns, Options{}); !result.Proven {
+	// A stale read at the end leaves no strictly serial order, which could be found in less memory than the cycles.
+	stale := Txn{ID: 2000, Process: 1 << 20, Call: 1 << 20, Return: 1 << 20, Micros: []Micro{{F: "r", Key: "0", Nil: true}}}
+	txns := append(traffic(2000, 10, true), stale)
+	if result := Check(txns, Options{Model: Serializable}); !result.Proven {
 		t.Errorf("without a limit: %+v", result)
 	}
 	for memory := int64(1 << 16); ; memory += memory / 8 {
-		if result := Check(txns, Options{Limit: Limit{Memory: memory}}); result.Verdict != Unknown {
+		if result := Check(txns, Options{Model: Serializable, Limit: Limit{Memory: memory}}); result.Verdict != Unknown {
 			if result.Verdict != Valid || result.Proven {
 				t.Errorf("with %d bytes: %+v", memory, result)
 			}

@@ -274,16 +274,15 @@ func (c *check) explainLostUpdate(k int32, of []reading) Anomaly {
 		a.Txns = append(a.Txns, int(r.txn))
 		words = append(words, fmt.Sprintf("%s wrote %d", c.name(r.txn), c.wrote(r.txn, k)))
 	}
-	updates := c.updates(k)
-	if slices.ContainsFunc(of, func(r reading) bool { return c.own[updates[r.txn]] != none }) {
+	if slices.ContainsFunc(of, func(r reading) bool { return c.own[c.updates[r.txn]] != none }) {
 		for i := range words {
-			words[i] += " and " + c.read(updates[of[i].txn])
+			words[i] += " and " + c.read(c.updates[of[i].txn])
 		}
 		a.Text = fmt.Sprintf("%d transactions appended to the same version of %s, because none read an element of "+
 			"another: %s", len(of), a.Key, strings.Join(words, ", "))
 		return a
 	}
 	a.Text = fmt.Sprintf("%d transactions %s and then all wrote that key: %s",
-		len(of), c.read(updates[of[0].txn]), strings.Join(words, ", "))
+		len(of), c.read(c.updates[of[0].txn]), strings.Join(words, ", "))
 	return a
 }

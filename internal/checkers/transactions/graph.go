@@ -1,6 +1,10 @@
 package transactions
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/memory"
+)
 
 // kind is a set of kinds of edges. An edge has one kind, or none if it starts at an auxiliary node: a
 // path between two transactions over auxiliary nodes has the kind of its first edge.
@@ -47,16 +51,25 @@ const (
 // graph is a list of edges. Its nodes are the transactions, by position, followed by auxiliary ones,
 // which keep the number of edges linear.
 type graph struct {
+	// isOnlyCounted is true if the graph is known to have no cycle, so that it needs no edges but only their number.
+	isOnlyCounted bool
+	counted       int
+
 	edges   []edge
 	nodes   int32
 	reasons []reason
 	place   []int32 // for fan, by transaction: its position among the sinks, from 1
+	updates []int32 // It has the reads that findUpdates has found, by transaction.
 	seeker  *seeker
 }
 
 // connect adds an edge, unless it leads from a node to itself.
 func (c *check) connect(e edge) {
-	if e.from == e.to || !c.step(1) || !c.take(bytesPerEdge) {
+	if e.from == e.to {
+		return
+	}
+	c.counted++
+	if c.isOnlyCounted || !c.step(1) || !c.take(bytesPerEdge) {
 		return
 	}
 	if len(c.edges) < cap(c.edges) || c.take(edgeSize*int64(len(c.edges))) { // growing leaves a copy behind
@@ -98,7 +111,7 @@ func (c *check) fan(sources []source, sinks []sink, key int32) {
 		return
 	}
 	if c.place == nil {
-		c.place = make([]int32, len(c.txns))
+		c.place = memory.Make[int32](len(c.txns))
 	}
 	for i, to := range sinks {
 		c.place[to.txn] = int32(i) + 1
@@ -167,7 +180,7 @@ type csr struct {
 // compress returns the graph of the edges whose ends both have a number. place maps a node to its new
 // number, or to none.
 func compress(edges []edge, place func(int32) int32, txn []int32) *csr {
-	g := &csr{start: make([]int32, len(txn)+1), txn: txn}
+	g := &csr{start: memory.Make[int32](len(txn) + 1), txn: txn}
 	n := int32(0)
 	for i := range edges {
 		if from := place(edges[i].from); from != none && place(edges[i].to) != none {
@@ -178,8 +191,8 @@ func compress(edges []edge, place func(int32) int32, txn []int32) *csr {
 	for v := range txn {
 		g.start[v+1] += g.start[v]
 	}
-	g.to, g.kind, g.edge = make([]int32, n), make([]kind, n), make([]int32, n)
-	next := append([]int32(nil), g.start[:len(txn)]...)
+	g.to, g.kind, g.edge = memory.Make[int32](int(n)), memory.Make[kind](int(n)), memory.Make[int32](int(n))
+	next := append(memory.Make[int32](len(txn))[:0], g.start[:len(txn)]...)
 	for i := range edges {
 		from, to := place(edges[i].from), place(edges[i].to)
 		if from == none || to == none {

@@ -1,10 +1,12 @@
 package transactions
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"unsafe"
+
+	"github.com/capsize-raft/capsize/internal/base/memory"
+	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // History collects transactions for a check. It needs less than half the memory of a slice of [Txn], and gives the
@@ -16,6 +18,7 @@ type History struct {
 	keys    []storedKey
 	numbers map[string]int32 // of the keys, by name
 	lists   [][]int64        // each read of a list is a prefix of one of these
+	listed  int              // It is the number of elements in lists.
 	invalid string           // describes the first invalid transaction; empty: there is none
 }
 
@@ -49,6 +52,8 @@ const (
 type storedKey struct {
 	name    string
 	longest int32 // the position of its longest read in History.lists; none: it was not read as a list
+
+	reads, writes int32 // They count its micro-operations.
 }
 
 // Add appends a copy of a transaction, so the caller may reuse its slices. If the transaction is invalid, the verdict
@@ -61,11 +66,11 @@ func (h *History) Add(txn Txn) {
 		h.reject("T%d returned at %d, before it was called at %d", txn.ID, txn.Return, txn.Call)
 	}
 	first := len(h.micros)
-	h.micros = withRoom(h.micros, len(txn.Micros))
+	h.micros = memory.Grow(h.micros, len(txn.Micros))
 	for i := range txn.Micros {
 		h.micros = append(h.micros, h.store(txn.ID, &txn.Micros[i]))
 	}
-	h.txns = append(withRoom(h.txns, 1), storedTxn{
+	h.txns = append(memory.Grow(h.txns, 1), storedTxn{
 		ID: txn.ID, Process: txn.Process, Call: txn.Call, Return: txn.Return, Type: txn.Type,
 		first: int32(first), end: int32(len(h.micros)),
 	})
@@ -73,7 +78,7 @@ func (h *History) Add(txn Txn) {
 
 // SortByID orders the transactions by their IDs. Otherwise they keep the order in which they were added.
 func (h *History) SortByID() {
-	slices.SortFunc(h.txns, func(a, b storedTxn) int { return cmp.Compare(a.ID, b.ID) })
+	new(radix.Sorter[storedTxn]).Sort(h.txns, func(txn *storedTxn) int64 { return int64(txn.ID) })
 }
 
 // ID returns the ID of the transaction at a position, such as one of [Anomaly.Txns].
@@ -88,17 +93,21 @@ func (h *History) reject(format string, args ...any) {
 // store converts a micro-operation of the transaction with an ID.
 func (h *History) store(id int, m *Micro) storedMicro {
 	stored := storedMicro{value: m.Value, key: h.number(m.Key), list: none, isNil: m.Nil}
+	key := &h.keys[stored.key]
 	switch m.F {
 	case "r":
 		stored.f = opRead
+		key.reads++
 		if m.List != nil {
-			stored.list = h.share(&h.keys[stored.key], m.List)
+			stored.list = h.share(key, m.List)
 			stored.length = int32(len(m.List))
 		}
 	case "w":
 		stored.f = opWrite
+		key.writes++
 	case "append":
 		stored.f = opAppend
+		key.writes++
 	default:
 		h.reject("T%d has the micro-operation %q: want append, r or w", id, m.F)
 	}
@@ -128,11 +137,15 @@ func (h *History) share(key *storedKey, read []int64) int32 {
 	}
 	common := min(len(read), len(longest))
 	if key.longest != none && slices.Equal(read[:common], longest[:common]) {
-		h.lists[key.longest] = append(longest, read[common:]...)
+		if len(read) > common {
+			h.lists[key.longest] = append(longest, read[common:]...)
+			h.listed += len(read) - common
+		}
 		return key.longest
 	}
 	position := int32(len(h.lists))
 	h.lists = append(h.lists, slices.Clone(read))
+	h.listed += len(read)
 	if key.longest == none || len(read) > common {
 		key.longest = position
 	}
@@ -147,20 +160,9 @@ func (h *History) elements(m *storedMicro) []int64 {
 	return h.lists[m.list][:m.length]
 }
 
-// bytes estimates the size of the history.
-func (h *History) bytes() int64 {
-	size := len(h.txns)*int(unsafe.Sizeof(storedTxn{})) + len(h.micros)*int(unsafe.Sizeof(storedMicro{}))
-	for _, list := range h.lists {
-		size += int(unsafe.Sizeof(list)) + 8*cap(list)
-	}
-	return int64(size)
-}
-
-// withRoom returns a slice with room for n more elements. It doubles the capacity, because append adds only a quarter
-// and would leave four times the final size as garbage.
-func withRoom[T any](s []T, n int) []T {
-	if len(s)+n <= cap(s) {
-		return s
-	}
-	return append(make([]T, 0, 2*len(s)+n), s...)
+// Bytes estimates the size of the history.
+func (h *History) Bytes() int64 {
+	const bytesPerList, bytesPerElement, bytesPerName = 24, 12, 80
+	return int64(len(h.txns)*int(unsafe.Sizeof(storedTxn{})) + len(h.micros)*int(unsafe.Sizeof(storedMicro{})) +
+		len(h.lists)*bytesPerList + h.listed*bytesPerElement + len(h.keys)*bytesPerName)
 }

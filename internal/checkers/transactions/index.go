@@ -1,11 +1,13 @@
 package transactions
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"sort"
+
+	"github.com/capsize-raft/capsize/internal/base/memory"
+	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // none is the index of no micro-operation, write or transaction.
@@ -14,11 +16,13 @@ const none = int32(-1)
 // numbering indexes a History: transactions and micro-operations by their positions in it, keys and writes by their
 // first occurrence in the order of the transactions.
 type numbering struct {
-	of       []int32 // by micro-operation: its transaction
-	key      []int32 // by micro-operation
-	own      []int32 // by micro-operation: the last write before it of the same key and transaction
-	seen     []int32 // by micro-operation: the last read before it of the same key and transaction
-	source   []int32 // by micro-operation, if it read a value of a register: the first write of that value, or none
+	of   []int32 // by micro-operation: its transaction
+	key  []int32 // by micro-operation
+	own  []int32 // by micro-operation: the last write before it of the same key and transaction
+	seen []int32 // by micro-operation: the last read before it of the same key and transaction
+	// source has the write of each micro-operation. For a read of a register that is the first write of its value, or
+	// none.
+	source   []int32
 	keys     []keyIndex
 	writes   []write
 	happened []bool // by transaction: it is OK, or a read observed its writes
@@ -68,15 +72,19 @@ func (c *check) index() string {
 	}
 	c.allocateIndex()
 	touched := slices.Repeat([]touch{{key: none, txn: none}}, len(c.history.keys))
+	room := memory.Make[int32](micros)
 	for t := range int32(len(c.txns)) {
-		c.indexTxn(t, touched)
+		room = c.indexTxn(t, touched, room)
 	}
+	versions := memory.Make[version](len(c.writes))
+	var sorter radix.Sorter[version]
 	for k := range int32(len(c.keys)) {
 		key := &c.keys[k]
 		if key.list && key.register {
 			return fmt.Sprintf("key %s is a list and a register: a key must be one of them", key.name)
 		}
-		c.indexValues(key)
+		key.byValue, versions = versions[:len(key.writes)], versions[len(key.writes):]
+		c.indexValues(key, &sorter)
 		if !key.list {
 			c.indexSources(k)
 		}
@@ -87,19 +95,17 @@ func (c *check) index() string {
 func (c *check) allocateIndex() {
 	micros := c.history.micros
 	writes := 0
-	for i := range micros {
-		if micros[i].f != opRead {
-			writes++
-		}
+	for _, key := range c.history.keys {
+		writes += int(key.writes)
 	}
 	c.numbering = numbering{
-		of:       make([]int32, len(micros)),
-		key:      make([]int32, len(micros)),
-		own:      make([]int32, len(micros)),
-		seen:     make([]int32, len(micros)),
-		source:   make([]int32, len(micros)),
+		of:       memory.Make[int32](len(micros)),
+		key:      memory.Make[int32](len(micros)),
+		own:      memory.Make[int32](len(micros)),
+		seen:     memory.Make[int32](len(micros)),
+		source:   memory.Make[int32](len(micros)),
 		keys:     make([]keyIndex, 0, len(c.history.keys)),
-		writes:   make([]write, 0, writes),
+		writes:   memory.Make[write](writes)[:0],
 		happened: make([]bool, len(c.txns)),
 	}
 }
@@ -107,8 +113,9 @@ func (c *check) allocateIndex() {
 // touch is the number of a key, and the last access of the current transaction to it.
 type touch struct{ key, txn, own, seen int32 }
 
-// indexTxn numbers a transaction. Touched has the keys in the order of the History.
-func (c *check) indexTxn(t int32, touched []touch) {
+// indexTxn numbers a transaction. Touched has the keys in the order of the History. A new key takes the memory for its
+// reads and writes from room, whose rest is returned.
+func (c *check) indexTxn(t int32, touched []touch, room []int32) []int32 {
 	txn := &c.txns[t]
 	c.happened[t] = txn.Type == OK
 	for at := txn.first; at < txn.end; at++ {
@@ -116,7 +123,10 @@ func (c *check) indexTxn(t int32, touched []touch) {
 		last := &touched[m.key]
 		if last.key == none {
 			last.key = int32(len(c.keys))
-			c.keys = append(c.keys, keyIndex{name: c.history.keys[m.key].name})
+			stored := &c.history.keys[m.key]
+			reads, all := stored.reads, stored.reads+stored.writes
+			c.keys = append(c.keys, keyIndex{name: stored.name, reads: room[:0:reads], writes: room[reads:reads:all]})
+			room = room[all:]
 		}
 		if last.txn != t {
 			*last = touch{key: last.key, txn: t, own: none, seen: none}
@@ -138,6 +148,7 @@ func (c *check) indexTxn(t int32, touched []touch) {
 		}
 	}
 	c.step(1 + int(txn.end-txn.first))
+	return room
 }
 
 func (c *check) indexWrite(w write, key *keyIndex, f function) {
@@ -149,19 +160,17 @@ func (c *check) indexWrite(w write, key *keyIndex, f function) {
 	if c.own[w.micro] != none {
 		c.writes[key.writes[len(key.writes)-1]].last = false
 	}
+	c.source[w.micro] = int32(len(c.writes))
 	key.writes = append(key.writes, int32(len(c.writes)))
 	c.writes = append(c.writes, w)
 }
 
 // indexValues sorts the writes of a key by value, and excludes the key if a value repeats.
-func (c *check) indexValues(key *keyIndex) {
-	key.byValue = make([]version, len(key.writes))
+func (c *check) indexValues(key *keyIndex, sorter *radix.Sorter[version]) {
 	for i, w := range key.writes {
 		key.byValue[i] = version{w, c.value(w)}
 	}
-	slices.SortFunc(key.byValue, func(a, b version) int {
-		return cmp.Or(cmp.Compare(a.value, b.value), int(a.write-b.write))
-	})
+	sorter.Sort(key.byValue, func(v *version) int64 { return v.value })
 	c.step(len(key.writes))
 	for i := 1; i < len(key.byValue); i++ {
 		if first, again := key.byValue[i-1], key.byValue[i]; first.value == again.value {
@@ -192,6 +201,14 @@ func (c *check) elements(at int32) []int64 { return c.history.elements(c.micro(a
 // writer returns the write of a value to a key; none if there is none.
 func (c *check) writer(k int32, value int64) int32 {
 	versions := c.keys[k].byValue
+	if len(versions) == 0 {
+		return none
+	}
+	// Most tests count the values of each key up.
+	if at := uint64(value - versions[0].value); at < uint64(len(versions)) && versions[at].value == value &&
+		(at == 0 || versions[at-1].value != value) {
+		return versions[at].write
+	}
 	if at := sort.Search(len(versions), func(i int) bool { return versions[i].value >= value }); at < len(versions) &&
 		versions[at].value == value {
 		return versions[at].write

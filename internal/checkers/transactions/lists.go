@@ -63,7 +63,7 @@ func (c *check) orderList(k int32) {
 			order.tainted[at], order.whole = true, false // see internalList
 			continue
 		}
-		if order.longest != none && slices.Equal(list[:len(this)], this) {
+		if order.longest != none && hasPrefix(list, this) {
 			continue
 		}
 		if !c.checkListRead(at) {
@@ -88,13 +88,18 @@ func (c *check) orderList(k int32) {
 	c.lists[k] = order
 }
 
+// hasPrefix reports whether a list begins with one that is not longer. The reads of a correct store share their memory.
+func hasPrefix(list, prefix []int64) bool {
+	return len(prefix) == 0 || &list[0] == &prefix[0] || slices.Equal(list[:len(prefix)], prefix)
+}
+
 // sizedRead is a read of a list with the length of its result.
 type sizedRead struct{ at, length int32 }
 
 // longestFirst returns the reads of a list by descending length. Those of the same length keep their order.
 func (c *check) longestFirst(k int32) []sizedRead {
 	reads := lists.Map(c.keys[k].reads, func(at int32) sizedRead { return sizedRead{at, int32(len(c.list(at)))} })
-	slices.SortStableFunc(reads, func(a, b sizedRead) int { return int(b.length - a.length) })
+	c.sizedSorter.Sort(reads, func(r *sizedRead) int64 { return -int64(r.length) })
 	return reads
 }
 

@@ -29,6 +29,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // Type is the outcome of a transaction.
@@ -201,7 +203,7 @@ func Check(txns []Txn, options Options) Result {
 		history.Add(txn)
 	}
 	options.Limit.Elapsed += time.Since(started)
-	options.Limit.Used += history.bytes()
+	options.Limit.Used += history.Bytes()
 	return history.Check(options)
 }
 
@@ -225,11 +227,11 @@ func (h *History) Check(options Options) Result {
 	}
 	c.checkInternal()
 	c.orders()
-	hasOrder := c.findsStrictOrder()
+	c.isOnlyCounted = c.findsStrictOrder()
 	withoutGraph := c.used
 	c.depend()
 	c.addOrders()
-	if hasOrder && !c.violated(StrictSerializable) {
+	if c.isOnlyCounted {
 		c.proven = append(c.proven, StrictSerializable)
 		return c.finish()
 	}
@@ -246,15 +248,31 @@ type check struct {
 	numbering
 	budget
 	graph
-	history  *History
-	txns     []storedTxn // of the history
-	options  Options
-	found    Result
-	ruledOut []strength // what was found so far
-	proven   []Model
-	gaveUp   bool // A search has reached its limits, or had no memory to begin.
-	lists    []listOrder
-	returns  []returning // a buffer of realtimeVersions
+	history   *History
+	txns      []storedTxn // of the history
+	options   Options
+	found     Result
+	ruledOut  []strength // what was found so far
+	proven    []Model
+	gaveUp    bool // A search has reached its limits, or had no memory to begin.
+	lists     []listOrder
+	committed []int32 // It is the result of byReturn, or nil before its first call.
+	buffers
+}
+
+// buffers serve one key after the other, because a long history has many keys.
+type buffers struct {
+	returns  []returning
+	frontier []returning
+	readings []reading
+	sources  []source
+	sinks    []sink
+
+	sizedSorter       radix.Sorter[sizedRead]
+	readingSorter     radix.Sorter[reading]
+	observationSorter radix.Sorter[observation]
+	returningSorter   radix.Sorter[returning]
+	successionSorter  radix.Sorter[succession]
 }
 
 // report adds an anomaly, or only counts it if enough of its kind are explained. explain may be

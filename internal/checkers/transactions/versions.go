@@ -1,10 +1,11 @@
 package transactions
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/memory"
 )
 
 // The order of a register's versions comes from transactions that read before they wrote. To refute a model with
@@ -54,9 +55,7 @@ func (c *check) observe(k int32, buffer []observation) []observation {
 			observed = append(observed, observation{txn: w.txn, first: w.txn, last: w.txn})
 		}
 	}
-	slices.SortStableFunc(observed, func(a, b observation) int {
-		return cmp.Compare(c.txns[a.txn].Call, c.txns[b.txn].Call)
-	})
+	c.observationSorter.Sort(observed, func(o *observation) int64 { return c.txns[o.txn].Call })
 	c.step(len(observed))
 	return observed
 }
@@ -83,12 +82,12 @@ func (c *check) returned(t int32) int64 {
 type versionOrder func(of []observation, found []succession) []succession
 
 // eachKey calls use with the successions of each register, which are only valid during the call. All of them together
-// would take more memory than the graph.
-func (c *check) eachKey(order versionOrder, use func(k int32, found []succession)) {
+// would take more memory than the graph. Unless selected is nil, it says which keys count.
+func (c *check) eachKey(selected []bool, order versionOrder, use func(k int32, found []succession)) {
 	var observed []observation
 	var found []succession
 	for k := range int32(len(c.keys)) {
-		if key := &c.keys[k]; key.excluded != "" || key.list || c.over() {
+		if key := &c.keys[k]; key.excluded != "" || key.list || selected != nil && !selected[k] || c.over() {
 			continue
 		}
 		observed = c.observe(k, observed)
@@ -128,11 +127,13 @@ type returning struct {
 func (c *check) realtimeVersions(of []observation, found []succession) []succession {
 	returns := c.returns[:0]
 	for i, o := range of {
-		returns = append(returns, returning{c.returned(o.txn), int32(i)})
+		if txn := &c.txns[o.txn]; txn.Type == OK {
+			returns = append(returns, returning{txn.Return, int32(i)})
+		}
 	}
 	c.returns = returns
-	slices.SortStableFunc(returns, func(a, b returning) int { return cmp.Compare(a.at, b.at) })
-	var frontier []returning
+	c.returningSorter.Sort(returns, func(r *returning) int64 { return r.at })
+	frontier := c.frontier[:0]
 	for _, o := range of {
 		for called := c.txns[o.txn].Call; len(returns) > 0 && returns[0].at < called; returns = returns[1:] {
 			began, followed := c.txns[of[returns[0].position].txn].Call, 0
@@ -148,6 +149,17 @@ func (c *check) realtimeVersions(of []observation, found []succession) []success
 			break
 		}
 	}
+	c.frontier = frontier
+	return found
+}
+
+// allVersions returns successions that imply those of both orders. Those of real time suffice, unless they lead
+// through a read that finds the register never written, because no edge leads to that version.
+func (c *check) allVersions(of []observation, found []succession) []succession {
+	found = c.realtimeVersions(of, found)
+	if slices.ContainsFunc(found, func(s succession) bool { return s.to == none }) {
+		found = c.processVersions(of, found)
+	}
 	return found
 }
 
@@ -161,12 +173,10 @@ func (c *check) addSuccession(found []succession, earlier, later observation) []
 
 // follow adds edges for successions: the writer and the readers of the older version precede the writer
 // of the newer one. No version is older than a register that was never written: a later observation of
-// that is a cycle by its rw edge, without an order of versions.
+// that is a cycle by its rw edge, without an order of versions. The successions must be [check.distinct].
 func (c *check) follow(k int32, found []succession) {
-	found = distinct(found)
 	readers := c.readers(k)
-	var sources []source
-	var sinks []sink
+	sources, sinks := c.sources, c.sinks
 	for len(found) > 0 && !c.over() {
 		from := found[0].from
 		for sources = sources[:0]; len(readers) > 0 && readers[0].version <= from; readers = readers[1:] {
@@ -179,16 +189,18 @@ func (c *check) follow(k int32, found []succession) {
 		}
 		for sinks = sinks[:0]; len(found) > 0 && found[0].from == from; found = found[1:] {
 			sinks = append(sinks, sink{txn: found[0].to, why: int32(len(c.reasons))})
-			c.reasons = append(withRoom(c.reasons, 1), reason{found[0].earlier, found[0].in})
+			c.reasons = append(memory.Grow(c.reasons, 1), reason{found[0].earlier, found[0].in})
 		}
 		c.fan(sources, sinks, k)
 	}
+	c.sources, c.sinks = sources, sinks
 }
 
 // distinct sorts successions, and keeps one for each pair of versions that has an edge.
-func distinct(found []succession) []succession {
+func (c *check) distinct(found []succession) []succession {
 	found = slices.DeleteFunc(found, func(s succession) bool { return s.to == none })
-	slices.SortFunc(found, bySuccession)
+	c.successionSorter.Sort(found, func(s *succession) int64 { return int64(s.to) })
+	c.successionSorter.Sort(found, func(s *succession) int64 { return int64(s.from) })
 	return slices.CompactFunc(found, func(a, b succession) bool { return a.from == b.from && a.to == b.to })
 }
 
@@ -202,9 +214,9 @@ func bySuccession(a, b succession) int {
 // direct removes successions that follow from two others. The graph then has fewer edges, and a cycle if it had one
 // before, though perhaps a longer one. Only those that come later in the sorted list count as the second of the two,
 // so that none is removed because of itself.
-func direct(found []succession) []succession {
+func (c *check) direct(found []succession) []succession {
 	const maxTried = 4
-	found = distinct(found)
+	found = c.distinct(found)
 	kept, first := 0, 0 // first is where the kept successions of the current version begin
 	for i, s := range found {
 		if first < kept && found[first].from != s.from {
@@ -223,7 +235,7 @@ func direct(found []succession) []succession {
 
 // readers returns the readers of a register in the order of their versions.
 func (c *check) readers(k int32) []reading {
-	readers := make([]reading, 0, len(c.keys[k].reads))
+	readers := c.readings[:0]
 	for _, at := range c.keys[k].reads {
 		if c.own[at] != none || !c.step(1) {
 			continue
@@ -232,7 +244,8 @@ func (c *check) readers(k int32) []reading {
 			readers = append(readers, reading{v, c.of[at]})
 		}
 	}
-	return sortReadings(readers)
+	c.readings = readers
+	return c.sortReadings(readers)
 }
 
 // useKeyOrder adds the successions that Options.Keys guarantees to the dependencies. If the versions of
@@ -240,7 +253,7 @@ func (c *check) readers(k int32) []reading {
 // gives it; the successions of this register are ignored.
 func (c *check) useKeyOrder(order versionOrder, rulesOut Model) {
 	var edges []edge
-	c.eachKey(func(of []observation, found []succession) []succession {
+	c.eachKey(nil, func(of []observation, found []succession) []succession {
 		edges = edges[:0]
 		for _, o := range of {
 			if o.first != o.last && o.first != none {
@@ -266,7 +279,7 @@ func (c *check) useKeyOrder(order versionOrder, rulesOut Model) {
 			c.report(CyclicVersions, rulesOut, func() Anomaly { return c.explainVersions(k, cycle) })
 			return
 		}
-		c.follow(k, found)
+		c.follow(k, c.distinct(found))
 	})
 }
 

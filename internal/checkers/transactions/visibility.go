@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/checkers/polygraph"
 )
 
@@ -102,12 +103,13 @@ type link struct{ walk, by, read int32 }
 func (c *check) newVisibility(m Model, steps int64) *visibility {
 	v := &visibility{
 		c: c, model: m, rest: c.budget, steps: steps, calls: c.byCall(),
-		from: slices.Repeat([]int32{notRead}, len(c.of)), appenders: make([][]int32, len(c.keys)),
-		session: slices.Repeat([]int32{none}, len(c.txns)), position: make([]int32, len(c.txns)),
-		writers: make([][]int32, len(c.keys)), reading: slices.Repeat([]int32{none}, len(c.keys)),
-		links: make([]link, len(c.txns)),
+		from: memory.Filled(len(c.of), notRead), appenders: make([][]int32, len(c.keys)),
+		session: memory.Filled(len(c.txns), none), position: memory.Make[int32](len(c.txns)),
+		writers: make([][]int32, len(c.keys)), reading: memory.Filled(len(c.keys), none),
+		links: memory.Make[link](len(c.txns)), edges: memory.Make[edge](len(c.of) + 2*len(c.txns))[:0],
 	}
 	for k := range int32(len(c.keys)) {
+		v.writers[k] = make([]int32, 0, len(c.keys[k].writes))
 		if c.keys[k].excluded == "" {
 			v.addKey(k)
 		}
@@ -182,7 +184,7 @@ func (v *visibility) decide() polygraph.Outcome {
 }
 
 func (v *visibility) graph() *csr {
-	txns := make([]int32, len(v.c.txns))
+	txns := memory.Make[int32](len(v.c.txns))
 	for t := range txns {
 		txns[t] = int32(t)
 	}
@@ -196,7 +198,7 @@ func (v *visibility) sort() bool {
 	for t := range v.position {
 		v.position[t] = unvisited
 	}
-	order := make([]int32, len(v.calls))
+	order := memory.Make[int32](len(v.calls))
 	free := int32(len(order)) // a depth-first search fills the order from its end
 	var path []visit
 	for _, root := range slices.Backward(v.calls) {

@@ -8,23 +8,16 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/intmap"
 )
 
 // completions finds successful operations whose completion states another change than their invocation. The file does
 // not say which of the two the system performed, so such a history cannot be valid.
 type completions struct {
-	recent   [256]argument           // by process; nearly every lookup ends here
-	others   map[int]histories.Value // of processes whose place in recent was taken
-	count    int
-	first    string // describes the first contradiction
-	misleads bool   // some contradiction does, see [misleads]
-}
-
-// argument is what an open operation was invoked with.
-type argument struct {
-	open    bool
-	process int
-	value   histories.Value
+	arguments intmap.Map[histories.Value] // It has the argument of each process with an open change.
+	count     int
+	first     string // describes the first contradiction
+	misleads  bool   // some contradiction does, see [misleads]
 }
 
 // add looks at the next event of a client.
@@ -34,24 +27,11 @@ func (c *completions) add(e *histories.Event) {
 	default:
 		return
 	}
-	slot := &c.recent[e.Process%len(c.recent)]
 	if e.Type == histories.Invoke {
-		if slot.open {
-			if c.others == nil {
-				c.others = make(map[int]histories.Value)
-			}
-			c.others[slot.process] = slot.value
-		}
-		*slot = argument{true, e.Process, e.Value}
+		c.arguments.Set(e.Process, e.Value)
 		return
 	}
-	invoked := slot.value
-	if slot.open && slot.process == e.Process {
-		slot.open = false
-	} else {
-		invoked = c.others[e.Process]
-		delete(c.others, e.Process)
-	}
+	invoked := c.arguments.Take(e.Process)
 	if e.Type != histories.OK || !contradicts(e, invoked) || statedParts(e) != nil {
 		return
 	}
@@ -69,10 +49,8 @@ func contradicts(e *histories.Event, invoked histories.Value) bool {
 	if e.F == "txn" {
 		asked, _ := invoked.Micros()
 		done, _ := e.Value.Micros()
-		onLogs := slices.ContainsFunc(asked, func(m histories.Micro) bool { return m.F == "send" || m.F == "poll" })
-		return !onLogs && !slices.EqualFunc(asked, done, func(a, b histories.Micro) bool {
-			return a.F == b.F && a.Key == b.Key && (a.F == "r" || a.Value.IsNil() || a.Value.Equal(b.Value))
-		})
+		return !repeatsRequest(asked, done) &&
+			!slices.ContainsFunc(asked, func(m histories.Micro) bool { return m.F == "send" || m.F == "poll" })
 	}
 	if e.Value.IsNil() || e.Value.Equal(invoked) {
 		return false
@@ -83,6 +61,20 @@ func contradicts(e *histories.Event, invoked histories.Value) bool {
 	}
 	_, isOwner := e.Value.Ints()
 	return e.F != "acquire" || !isOwner && e.Revision == 0
+}
+
+// repeatsRequest reports whether the steps of a completion have the changes that their invocation has stated.
+func repeatsRequest(asked, done []histories.Micro) bool {
+	if len(asked) != len(done) {
+		return false
+	}
+	for i := range asked {
+		if a, b := &asked[i], &done[i]; a.F != b.F || a.Key != b.Key ||
+			a.F != "r" && !a.Value.IsNil() && !a.Value.Equal(b.Value) {
+			return false
+		}
+	}
+	return true
 }
 
 // misleads reports whether a violation may follow from the way in which the checkers resolve a contradiction. They

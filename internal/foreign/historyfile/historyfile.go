@@ -106,6 +106,7 @@ const largeFile = 8 << 20
 func newHistory(path string, o Options) (*History, func(*histories.Event) error) {
 	h := &History{source: path, options: o, content: newContent()}
 	h.max = o.MaxEvents
+	h.memory = o.Limits.Memory
 	if info, err := os.Stat(path); err == nil && info.Size() > largeFile {
 		h.max = min(h.max, keptEvents)
 	}

@@ -101,8 +101,8 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 	var failed error
 	all := h.applicable()
 	for i, c := range all {
-		if reader, reads := c.(checkers.FileChecker); reads && h.path != "" && (h.content.revised || !needsRevisions(c)) {
-			all[i] = &fromFile{Checker: c, reader: reader, path: h.path, failed: &failed}
+		if check := h.fileCheckOf(c); check != nil {
+			all[i] = &fromFile{Checker: c, check: check, path: h.path, failed: &failed}
 		}
 	}
 	results := judging.JudgeAll(ctx, run, all)
@@ -265,14 +265,14 @@ func reportsTerm(e histories.Event) bool {
 // fromFile is a checker that reads a file instead of the history of the run.
 type fromFile struct {
 	checkers.Checker
-	reader checkers.FileChecker
+	check  fileCheck
 	path   string
 	failed *error // is set if the file could not be read
 }
 
 // Check reads the file.
 func (f *fromFile) Check(ctx context.Context, run *checkers.Run) checkers.Result {
-	result, err := f.reader.CheckFile(ctx, run, f.path)
+	result, err := f.check(ctx, run, f.path)
 	if err != nil {
 		*f.failed = err
 	}

@@ -19,6 +19,7 @@ import (
 // faster to read again than the original. The owner must call remove.
 type spool struct {
 	max    int               // events in memory
+	memory uint64            // It is the limit of the checkers in bytes, or 0.
 	count  int               // of all events
 	events []histories.Event // all events, or the first ones if there is a file
 	others []histories.Event // those of the nemesis and the observer
@@ -26,6 +27,7 @@ type spool struct {
 	path   string // of the temporary file; empty: none
 	file   *os.File
 	packer *histories.Packer
+	digest *digest // It has all events of the file, and is nil without one.
 }
 
 var errTemporary = errors.New("keep the history in a temporary file")
@@ -39,7 +41,7 @@ func (s *spool) add(e *histories.Event) error {
 		s.others = append(s.others, *e)
 	}
 	if s.packer != nil {
-		return written(s.packer.Write(e))
+		return written(s.write(e))
 	}
 	if len(s.events) == cap(s.events) {
 		s.events = slices.Grow(s.events, len(s.events)+1) // append grows by a quarter, and would copy more
@@ -65,12 +67,18 @@ func (s *spool) move() (err error) {
 	}
 	s.path = s.file.Name()
 	temporary.Store(s.path, nil)
+	s.digest = newDigest(s.memory)
 	s.packer, err = histories.NewPacker(s.file)
 	for i := 0; i < len(s.events) && err == nil; i++ {
-		err = s.packer.Write(&s.events[i])
+		err = s.write(&s.events[i])
 	}
 	s.events = slices.Clone(s.events[:min(len(s.events), keptEvents)])
 	return err
+}
+
+func (s *spool) write(e *histories.Event) error {
+	s.digest.add(e)
+	return s.packer.Write(e)
 }
 
 // end must follow the last event.
@@ -78,6 +86,7 @@ func (s *spool) end() error {
 	if s.packer == nil {
 		return nil
 	}
+	s.digest.end()
 	if err := s.packer.Flush(); err != nil {
 		return written(err)
 	}
@@ -109,9 +118,10 @@ func (s *spool) each(yield func(*histories.Event) error) error {
 
 // rewrite replaces the events by what a stage makes of them.
 func (s *spool) rewrite(stage func(yield func(*histories.Event) error) func(*histories.Event) error) error {
+	s.digest = nil
 	old := *s
 	defer old.remove()
-	*s = spool{max: s.max}
+	*s = spool{max: s.max, memory: s.memory}
 	if err := old.each(stage(s.add)); err != nil {
 		return err
 	}
@@ -129,6 +139,7 @@ func (s *spool) load(limit *memoryLimit) error {
 	if err := limit.allows(uint64(s.count) * bytesInMemory); err != nil {
 		return err
 	}
+	s.digest = nil
 	all := make([]histories.Event, 0, s.count)
 	err := s.each(func(e *histories.Event) error {
 		all = append(all, *e)
@@ -148,6 +159,7 @@ func (s *spool) remove() {
 		_ = s.file.Close() // it may be closed already
 		removeTemporary(s.path)
 		s.path = ""
+		s.digest = nil
 	}
 }
 

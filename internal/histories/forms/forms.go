@@ -21,10 +21,15 @@ func Integer(v *edn.Value) int64 {
 }
 
 // List returns the elements of a list, or those of a set in ascending order, whichever order it was printed in.
-func List(v *edn.Value) histories.Value {
-	list := make([]int64, len(v.Items))
+func List(v *edn.Value) histories.Value { return ListIn(make([]int64, len(v.Items)), v) }
+
+// ListIn is like [List], but keeps the elements in a slice that has their number as its length.
+func ListIn(list []int64, v *edn.Value) histories.Value {
 	for i := range v.Items {
-		list[i] = Integer(&v.Items[i])
+		list[i] = v.Items[i].Int
+		if v.Items[i].Kind != edn.Int {
+			list[i] = Integer(&v.Items[i])
+		}
 	}
 	if v.Kind == edn.Set {
 		slices.Sort(list)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/chunks"
+	"github.com/capsize-raft/capsize/internal/base/intmap"
 	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
@@ -27,14 +29,16 @@ type converter struct {
 	event     histories.Event
 	count     int
 	last      time.Duration
-	open      map[int]*invocation // by process, as in the file
-	idle      []*invocation       // to be used again
-	unnamed   []*invocation       // open, without :process
-	retired   map[int]bool        // processes, as in the file, with an indeterminate operation
+	open      intmap.Map[*invocation] // by process, as in the file
+	idle      []*invocation           // to be used again
+	unnamed   []*invocation           // open, without :process
+	retired   map[int]bool            // processes, as in the file, with an indeterminate operation
 	fresh     int
 	accounts  map[string]int64
 	keys      forms.Keys
 	microKeys forms.Keys // within transactions
+	lists     chunks.Of[int64]
+	steps     chunks.Of[histories.Micro]
 	order     orderWatch
 	uninvoked bool // the history has only completions
 
@@ -56,7 +60,7 @@ type invocation struct {
 
 func newConverter(h Reader, yield func(*histories.Event) error) *converter {
 	return &converter{
-		meanings: newMeanings(h), yield: yield, open: make(map[int]*invocation), retired: make(map[int]bool),
+		meanings: newMeanings(h), yield: yield, retired: make(map[int]bool),
 		fresh: maxProcess, results: newResults(), begun: make(map[int]bool),
 	}
 }
@@ -116,7 +120,7 @@ func (c *converter) add(o *op) error {
 // watchOrder ignores a completion that repeats the index of its invocation, since that index numbers operations.
 func (c *converter) watchOrder(o *op) {
 	if o.index < c.order.last.index && o.index != noIndex {
-		if begun := c.open[o.Process]; begun != nil && begun.index == o.index {
+		if begun, _ := c.open.Get(o.Process); begun != nil && begun.index == o.index {
 			return
 		}
 	}
@@ -198,7 +202,7 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 	e.Revision = 0
 	process := o.Process
 	c.noteProcess(process)
-	if _, busy := c.open[process]; busy && !o.anonymous {
+	if _, busy := c.open.Get(process); busy && !o.anonymous {
 		return fmt.Errorf("process %d invokes :%s, but its last operation has no completion yet", process, o.F)
 	}
 	if o.anonymous || c.retired[process] {
@@ -216,7 +220,7 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 	if e.Process = process; o.anonymous {
 		c.unnamed = append(c.unnamed, begun)
 	} else {
-		c.open[o.Process] = begun
+		c.open.Set(o.Process, begun)
 	}
 	return nil
 }
@@ -225,7 +229,8 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 // function.
 func (c *converter) invocationOf(o *op) *invocation {
 	if !o.anonymous {
-		return c.open[o.Process]
+		begun, _ := c.open.Get(o.Process)
+		return begun
 	}
 	for i, begun := range slices.Backward(c.unnamed) {
 		if begun.f == o.F || o.F == "" || transaction(o.F, &o.value) {
@@ -240,7 +245,7 @@ func (c *converter) end(o *op, begun *invocation) {
 	if o.anonymous {
 		return
 	}
-	delete(c.open, o.Process)
+	c.open.Take(o.Process)
 	c.idle = append(c.idle, begun)
 	if o.Type == histories.Info {
 		c.retired[o.Process] = true
@@ -347,7 +352,7 @@ const checkTxn = "txn"
 func (c *converter) value(v *edn.Value) histories.Value {
 	if v.Sequence() || v.Kind == edn.Set {
 		c.hasSet = c.hasSet || v.Kind == edn.Set && len(v.Items) > 1
-		return forms.List(v)
+		return forms.ListIn(c.lists.Make(len(v.Items)), v)
 	}
 	return c.single(v)
 }
@@ -393,7 +398,7 @@ func microFunction(name string) string {
 }
 
 func (c *converter) transaction(steps []edn.Value, space string) (histories.Value, error) {
-	micros := make([]histories.Micro, 0, len(steps))
+	micros := c.steps.Make(len(steps))[:0]
 	c.annotation = nil
 	for i := range steps {
 		step := &steps[i]
@@ -404,7 +409,9 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 		if !step.Sequence() || len(step.Items) < 2 || len(step.Items) > 4 || step.Items[0].Text == "" {
 			return histories.Nil, fmt.Errorf("%.100s: want [f key value]", step)
 		}
-		m := histories.Micro{F: microFunction(step.Items[0].Text)}
+		micros = append(micros, histories.Micro{})
+		m := &micros[len(micros)-1]
+		m.F = microFunction(step.Items[0].Text)
 		if m.F == "send" || m.F == "poll" { // the name of a log is also a key of maps, which is a string in JSON
 			m.Key = forms.Name(&step.Items[1])
 		} else {
@@ -432,7 +439,6 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 				c.annotation = fourth
 			}
 		}
-		micros = append(micros, m)
 	}
 	return histories.Micros(micros...), nil
 }

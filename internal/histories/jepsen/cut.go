@@ -52,7 +52,10 @@ func (b *beginning) evidence() reading.Cut {
 // isOrphan reports whether an operation is a completion whose invocation may be in a missing part of the file. A log
 // may lack any line, but in other formats that can only be the first operation of a process.
 func (c *converter) isOrphan(o *op) bool {
-	if o.Type == histories.Invoke || o.anonymous || o.Process < 0 || c.open[o.Process] != nil {
+	if o.Type == histories.Invoke || o.anonymous || o.Process < 0 {
+		return false
+	}
+	if _, isOpen := c.open.Get(o.Process); isOpen {
 		return false
 	}
 	return o.logged || c.reader.MayBeCut && c.beginning.firstIndex != 0 && !c.hasBegun(o.Process)

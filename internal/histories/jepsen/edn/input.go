@@ -58,6 +58,15 @@ func (i *input) skipBlanks() {
 	}
 }
 
+// skipByte reads a byte that is no newline, if it is the next one in the buffer.
+func (i *input) skipByte(c byte) bool {
+	if i.at == len(i.buffer) || i.buffer[i.at] != c {
+		return false
+	}
+	i.at++
+	return true
+}
+
 // unread returns the last byte to the input.
 func (i *input) unread() {
 	if i.at--; i.buffer[i.at] == '\n' {

@@ -236,6 +236,18 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 		if r.count > maxItems {
 			return v, fmt.Errorf("a form has more than %d elements, which is the limit", maxItems)
 		}
+		if r.in.skipByte(end) {
+			break
+		}
+		if depth > 1 && r.in.skipByte('[') { // Most of the other forms are vectors.
+			r.count++
+			item, err := r.items(Vector, ']', depth-1)
+			if err != nil {
+				return v, err
+			}
+			r.unended = append(r.unended, item)
+			continue
+		}
 		c, err := r.skipSpace()
 		if err != nil {
 			return v, err
