@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -128,6 +129,9 @@ func (f *File) isValidWith(ctx context.Context, o Options) bool {
 
 // firstUnwritten returns the first value that an operation has found before any other one could have put it there.
 func (h *History) firstUnwritten() (value int64, found bool) {
+	if h.report.Workload == "list-transactions" { // --initial cannot state a list
+		return 0, false
+	}
 	p := newPrelude(h, h.firstEvents())
 	if h.report.Workload == "counter" && len(p.events) > 0 {
 		sum, _ := p.events[len(p.events)-1].Value.Int()
@@ -164,13 +168,20 @@ func (h *History) firstUnwritten() (value int64, found bool) {
 // maxFirstEvents bounds the part of a history in which an initial value is looked for.
 const maxFirstEvents = 100_000
 
-func (h *History) firstEvents() (events []histories.Event) {
+func (h *History) firstEvents() []histories.Event {
+	events := memory.Make[histories.Event](min(h.count, maxFirstEvents))[:0]
+	h.eachFirstEvent(func(e *histories.Event) { events = append(events, *e) })
+	return events
+}
+
+func (h *History) eachFirstEvent(visit func(*histories.Event)) {
+	left := maxFirstEvents
 	_ = h.each(func(e *histories.Event) error { // after an error there is only no advice
-		if len(events) == maxFirstEvents {
+		if left == 0 {
 			return io.EOF
 		}
-		events = append(events, *e)
+		left--
+		visit(e)
 		return nil
 	})
-	return events
 }

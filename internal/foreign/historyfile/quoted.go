@@ -17,17 +17,20 @@ func (f *File) noteQuotedNumbers(ctx context.Context, j *rundir.Judgement) {
 		return
 	}
 	var texts []int64
-	numbers := make(map[int64]bool)
-	for _, e := range f.firstEvents() {
-		mapIntegers(e.Value, func(value int64) int64 {
+	f.eachFirstEvent(func(e *histories.Event) {
+		eachInteger(e.Value, func(value int64) {
 			if number := unquoted(value); number != value {
 				texts = append(texts, number)
-			} else {
-				numbers[value] = true
 			}
-			return value
 		})
+	})
+	if len(texts) == 0 {
+		return
 	}
+	numbers := make(map[int64]bool)
+	f.eachFirstEvent(func(e *histories.Event) {
+		eachInteger(e.Value, func(value int64) { numbers[value] = true })
+	})
 	at := slices.IndexFunc(texts, func(number int64) bool { return numbers[number] })
 	if at < 0 {
 		return
@@ -49,6 +52,21 @@ func unquoted(value int64) int64 {
 		return valueOf(text)
 	}
 	return value
+}
+
+// eachInteger visits the integers in a value.
+func eachInteger(v histories.Value, visit func(int64)) {
+	if single, is := v.Int(); is {
+		visit(single)
+	}
+	elements, _ := v.Elements()
+	for _, element := range elements {
+		visit(element)
+	}
+	steps, _ := v.Micros()
+	for i := range steps {
+		eachInteger(steps[i].Value, visit)
+	}
 }
 
 // mapIntegers returns a value in which each integer is replaced.
