@@ -17,6 +17,7 @@ type History struct {
 	micros  []storedMicro
 	keys    []storedKey
 	numbers map[string]int32 // of the keys, by name
+	recent  [256]int32       // It has the numbers of some keys by hash, which is faster than the map.
 	lists   [][]int64        // each read of a list is a prefix of one of these
 	listed  int              // It is the number of elements in lists.
 	invalid string           // describes the first invalid transaction; empty: there is none
@@ -116,6 +117,17 @@ func (h *History) store(id int, m *Micro) storedMicro {
 
 // number returns the position of a key, which it adds if it is new.
 func (h *History) number(name string) int32 {
+	hash := uint8(0)
+	for i := range len(name) {
+		hash = 11*hash + name[i]
+	}
+	if k := h.recent[hash]; int(k) >= len(h.keys) || h.keys[k].name != name {
+		h.recent[hash] = h.lookUp(name)
+	}
+	return h.recent[hash]
+}
+
+func (h *History) lookUp(name string) int32 {
 	if k, known := h.numbers[name]; known {
 		return k
 	}

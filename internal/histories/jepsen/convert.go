@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/chunks"
 	"github.com/capsize-raft/capsize/internal/base/intmap"
 	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
@@ -37,8 +36,7 @@ type converter struct {
 	accounts  map[string]int64
 	keys      forms.Keys
 	microKeys forms.Keys // within transactions
-	lists     chunks.Of[int64]
-	steps     chunks.Of[histories.Micro]
+	memory    valueMemory
 	order     orderWatch
 	uninvoked bool // the history has only completions
 
@@ -286,7 +284,10 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (value
 	}
 	if transaction(o.F, value) {
 		e.F = checkTxn
-		if e.Value, err = c.transaction(value.Items, e.Key); o.offsets.Kind == edn.Map {
+		c.memory.reuse(c.reader.ReusesResults && begun != nil && begun.f == checkTxn)
+		e.Value, err = c.transaction(value.Items, e.Key)
+		c.memory.reuse(false)
+		if o.offsets.Kind == edn.Map {
 			e.Value = pollsFrom(&o.offsets)
 		}
 		if begun != nil {
@@ -352,7 +353,7 @@ const checkTxn = "txn"
 func (c *converter) value(v *edn.Value) histories.Value {
 	if v.Sequence() || v.Kind == edn.Set {
 		c.hasSet = c.hasSet || v.Kind == edn.Set && len(v.Items) > 1
-		return forms.ListIn(c.lists.Make(len(v.Items)), v)
+		return forms.ListIn(c.memory.list(len(v.Items)), v)
 	}
 	return c.single(v)
 }
@@ -398,7 +399,7 @@ func microFunction(name string) string {
 }
 
 func (c *converter) transaction(steps []edn.Value, space string) (histories.Value, error) {
-	micros := c.steps.Make(len(steps))[:0]
+	micros := c.memory.micros(len(steps))
 	c.annotation = nil
 	for i := range steps {
 		step := &steps[i]

@@ -50,6 +50,9 @@ type Reader struct {
 	MayBeCut bool
 	// Initial is the value with which registers begin, such as ":blank". A read of it is not taken for an error.
 	Initial string
+	// ReusesResults lets the completion of a transaction overwrite the value of the previous one, which saves most
+	// allocations. A caller that keeps such a value must copy it.
+	ReusesResults bool
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {
@@ -79,7 +82,13 @@ func (c *converter) next(source *edn.Reader, o *op) error {
 	if err != nil {
 		return err
 	}
-	*o = op{line: source.Line(), size: source.Size(), anonymous: true, index: noIndex, extras: o.extras[:0]}
+	extras := o.extras[:0]
+	*o = op{} // A literal with fields would be built elsewhere and copied.
+	o.line = source.Line()
+	o.size = source.Size()
+	o.anonymous = true
+	o.index = noIndex
+	o.extras = extras
 	if c.reader.Syntax == JSON && c.hasColons(&form) {
 		restoreKeywords(&form)
 	}

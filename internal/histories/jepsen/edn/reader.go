@@ -230,9 +230,14 @@ func (r *Reader) form(c byte, depth int) (Value, bool, error) {
 }
 
 func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
-	v, first := Value{Kind: kind}, len(r.unended)
+	return r.itemsFrom(len(r.unended), kind, end, depth)
+}
+
+// itemsFrom reads the rest of a collection whose items begin at a position in r.unended.
+func (r *Reader) itemsFrom(first int, kind Kind, end byte, depth int) (Value, error) {
+	v := Value{Kind: kind}
 	for {
-		r.plain()
+		r.unended = r.plain(r.unended)
 		if r.count > maxItems {
 			return v, fmt.Errorf("a form has more than %d elements, which is the limit", maxItems)
 		}
@@ -241,11 +246,9 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 		}
 		if depth > 1 && r.in.skipByte('[') { // Most of the other forms are vectors.
 			r.count++
-			item, err := r.items(Vector, ']', depth-1)
-			if err != nil {
+			if err := r.vector(depth - 1); err != nil {
 				return v, err
 			}
-			r.unended = append(r.unended, item)
 			continue
 		}
 		c, err := r.skipSpace()
@@ -291,70 +294,6 @@ func (r *Reader) items(kind Kind, end byte, depth int) (Value, error) {
 		return v, fmt.Errorf("a map has the key %.100s twice, so one of its values would be ignored: remove one", key)
 	}
 	return v, nil
-}
-
-// plain adds the natural numbers, keywords, strings without escapes and nils that follow to the items: nearly all forms
-// of a history are one of these. It stops in front of any other form, and of one that does not end within the buffer.
-func (r *Reader) plain() {
-	text, at := r.in.buffer, r.in.at
-	for at < len(text) {
-		c, end, hash := text[at], at+1, uint32(0)
-		kind, n, name := Nil, int64(0), ""
-		switch {
-		case c == ' ' || c == ',' || c == ':' && r.json:
-			at++
-			r.in.at = at
-			continue
-		case c-'0' <= 9:
-			kind, n = Int, int64(c-'0')
-			for ; end < len(text) && text[end]-'0' <= 9; end++ {
-				n = 10*n + int64(text[end]-'0')
-			}
-			if end-at > 19 || n < 0 || c == '0' && end > at+1 { // 19 digits overflow at most into the sign
-				return
-			}
-		case c == ':':
-			for ; end < len(text) && !delimits(text[end]); end++ {
-				hash = 31*hash + uint32(text[end])
-			}
-			if end == at+1 || text[at+1] == ':' {
-				return
-			}
-			kind, name = Keyword, r.recentText(text[at+1:end], hash)
-		case c == '"':
-			for ; end < len(text) && text[end] != '"' && text[end] != '\\' && text[end] != '\n'; end++ {
-				hash = 31*hash + uint32(text[end])
-			}
-			if end == len(text) || text[end] != '"' {
-				return
-			}
-			kind, name = String, r.recentText(text[at+1:end], hash)
-			end++
-		case c == 'n' && !r.json && bytes.HasPrefix(text[at:], []byte("nil")):
-			end = at + len("nil")
-		case c == 'n' && r.json && bytes.HasPrefix(text[at:], []byte("null")):
-			end = at + len("null")
-		default:
-			return
-		}
-		if c != '"' && (end == len(text) || !delimits(text[end])) {
-			return
-		}
-		r.unended = append(r.unended, Value{})
-		v := &r.unended[len(r.unended)-1] // setting it in place is much faster than copying a value that was just built
-		v.Kind, v.Int, v.Text = kind, n, name
-		r.count++
-		at, r.in.at = end, end
-	}
-}
-
-// recentText returns a name. The hash is any function of its bytes.
-func (r *Reader) recentText(name []byte, hash uint32) string {
-	slot := &r.recent[hash%uint32(len(r.recent))]
-	if string(name) != *slot {
-		*slot = string(name)
-	}
-	return *slot
 }
 
 // rest reads the token that starts with c.
