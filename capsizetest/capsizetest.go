@@ -60,7 +60,7 @@ func Run(t *testing.T, system harness.System, change ...func(*harness.Plan)) {
 		t.Fatal(err)
 	}
 	if judgement.Status != harness.StatusValid {
-		t.Fatalf("%s: %s\nreport: %s\nreproduce: %s=%d go test -run '^%s$'", strings.ToUpper(judgement.Verdict),
+		t.Fatalf("%s: %s\nreport: %s\nrerun: %s=%d go test -run '^%s$'", strings.ToUpper(judgement.Verdict),
 			finding(judgement),
 			harness.Directory(report.Dir).Report(), seedVariable, report.Seed, strings.ReplaceAll(t.Name(), "/", "$/^"))
 	}

@@ -91,7 +91,7 @@ func TestAnInvalidSystemFails(t *testing.T) {
 		want string
 	}{
 		"a history":     {[]string{"-test.run=^TestAHistoryInAFileIsChecked$"}, `INVALID: .*2`},
-		"a verdict":     {nil, `(?s)INVALID: .*\n\s*report: \S+report\.html\n\s*reproduce: CAPSIZE_SEED=\d+ go test -run '\^TestBroken\$'`},
+		"a verdict":     {nil, `(?s)INVALID: .*\n\s*report: \S+report\.html\n\s*rerun: CAPSIZE_SEED=\d+ go test -run '\^TestBroken\$'`},
 		"-short":        {[]string{"-test.short"}, `SKIP: TestBroken`},
 		"a deadline":    {[]string{"-test.timeout=15s"}, `raise -timeout`},
 		"a wrong -seed": {nil, `CAPSIZE_SEED=x: want the seed`},

@@ -3,10 +3,10 @@ package checkers
 import (
 	"cmp"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
@@ -336,30 +336,8 @@ func (e *CoverageEvidence) String() string {
 	if len(e.Faults) == 0 {
 		return "no fault took effect"
 	}
-	parts := make([]string, len(e.Faults))
-	for i, f := range e.Faults {
-		onLeader := fmt.Sprintf("%d involving the leader as last seen", f.OnLeader)
-		if e.LeaderUnknown {
-			onLeader = "leader unknown"
-		}
-		parts[i] = fmt.Sprintf("%s %d× (%s, %s until its healing began, with %s)",
-			f.Title(), f.Landed,
-			onLeader, Seconds(f.InForce), words.Plural(f.During, "concurrent operation"))
-		if f.LeaderInMinority > 0 {
-			parts[i] = strings.TrimSuffix(parts[i], ")") +
-				fmt.Sprintf(", %d with the leader in a minority of all nodes)", f.LeaderInMinority)
-		}
-	}
-	if e.LeaderUnknown {
-		return strings.Join(parts, ", ") + "; no node reports the leader"
-	}
-	return strings.Join(parts, ", ")
-}
-
-// OnLeaderText says how many faults hit the leader, or that this is unknown.
-func (e *FaultsEvidence) OnLeaderText() string {
-	if e.LeaderUnknown {
-		return "the leader is unknown"
-	}
-	return fmt.Sprintf("%d involving the leader as last seen", e.OnLeader)
+	return lists.Join(e.Faults, ", ", func(f FaultCoverage) string {
+		return fmt.Sprintf("%s %d× (%s until its healing began, with %s)", f.Title(), f.Landed, Seconds(f.InForce),
+			words.Plural(f.During, "concurrent operation"))
+	})
 }

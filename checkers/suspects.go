@@ -9,7 +9,12 @@ import (
 // SubjectOperation returns the operation that a violation is about: the one that its checker names, or else the one
 // whose answer completed the violation.
 func (v Violation) SubjectOperation() (op histories.Operation, known bool) {
-	i := slices.IndexFunc(v.Core, func(op histories.Operation) bool { return op.Return == v.At })
+	i := -1
+	for at, other := range v.Core { // Many answers can have one time, above all in a history without times.
+		if other.Return == v.At && (i < 0 || other.Returned > v.Core[i].Returned) {
+			i = at
+		}
+	}
 	if v.Subject != nil {
 		i = *v.Subject
 	}
@@ -35,7 +40,7 @@ func (v Violation) Suspects() []histories.Operation {
 	}
 	suspects := []histories.Operation{subject}
 	for i, op := range v.Core {
-		isSubject := op.Process == subject.Process && op.Call == subject.Call && op.Return == subject.Return
+		isSubject := op.Process == subject.Process && op.Invoked == subject.Invoked && op.Call == subject.Call
 		if !isSubject && isSuspect(v, i) {
 			suspects = append(suspects, op)
 		}
@@ -54,6 +59,10 @@ func isSuspect(v Violation, i int) bool {
 		return (op.F == "read" || op.Refused) && slices.ContainsFunc(v.Order, dependsOnStart)
 	case WrongRevision:
 		return op.Revision > 0
+	case MissingElement:
+		// If each of two concurrent reads lacks an element of the other, either may be wrong.
+		subject, _ := v.SubjectOperation()
+		return op.F == "read" && subject.F == "read" && op.Returned > subject.Invoked
 	case DoubleSwap, WrongOrder:
 		return observesState(op)
 	case "":

@@ -156,7 +156,7 @@ func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) 
 func (r *recorded) report(j *Judgement) *reports.Run {
 	report := publish.Report(r.Run, j)
 	report.Name, report.System, report.Seed = r.plan.Name, r.plan.systemName(), r.plan.Seed
-	report.Plan, report.Limits = publish.PlanFields(r.plan.Plan), limitsOf(&r.plan.Plan, r.Dir)
+	report.Plan = publish.PlanFields(r.plan.Plan)
 	r.addInputs(report, j)
 	if j.Status == StatusInvalid {
 		report.Past = publish.Past(r.Dir, r.plan.Name, r.Facts.Started, LoadDigest)

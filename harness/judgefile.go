@@ -71,7 +71,7 @@ func (o FileOptions) judge(ctx context.Context, path string, maxEvents int) (*Ju
 	return j, &reports.Run{
 		Name: filepath.Base(path), Command: o.command(path, h.Workload()),
 		Verdict: j.Verdict, Headline: j.Headline, Notes: j.Notes, Results: j.Results, History: h.Events(),
-		Faults: schedule.FaultEffects(), Harness: j.Problems, Title: j.Title, Kind: j.Kind,
+		Faults: schedule.FaultEffects(), Harness: j.Problems, Title: j.Title, Kind: j.Kind, Timing: j.Reading.Timing,
 	}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAHistoryInAFileIsJudged(t *testing.T) {
@@ -98,6 +99,51 @@ func TestAHistoryInAFileIsJudged(t *testing.T) {
 		}
 		if err != nil || judgement.Status != c.status || !strings.Contains(judgement.Headline, c.says) || report.Headline != judgement.Headline {
 			t.Errorf("%s: %v: %+v", name, err, judgement)
+		}
+	}
+}
+
+func TestTheTextOfAHistoryHasOnlyWhatItsFileShows(t *testing.T) {
+	const log = "0\t:invoke\t:add\t1\n0\t:ok\t:add\t1\n1\t:invoke\t:read\tnil\n1\t:ok\t:read\t#{}\n"
+	edn := func(timed bool, steps ...string) (text string) {
+		for i, step := range steps {
+			f, value, _ := strings.Cut(step, " ")
+			for j, outcome := range []string{"invoke", "ok"} {
+				text += fmt.Sprintf("{:type :%s, :process 0, :f :%s, :value %s", outcome, f, value)
+				if timed {
+					text += fmt.Sprintf(", :time %d000000", 2*i+j+1)
+				}
+				text += "}\n"
+			}
+		}
+		return text
+	}
+	times := regexp.MustCompile(`latency|\d s\b`)
+	for name, c := range map[string]struct {
+		text, says string
+		isTimed    bool
+	}{
+		"a log":              {log, "(process 1, lines 3–4)", false},
+		"no times":           {edn(false, "add 1", "read #{}"), "(process 0) started", false},
+		"times":              {edn(true, "add 1", "read #{}"), "0.003 s – 0.004 s", true},
+		"incompatible reads": {edn(false, "add 1", "read #{1}", "add 2", "read #{2}"), "INVALID  Missing element", false},
+		"only the second":    {edn(false, "add 1", "add 2", "read #{2}"), "INVALID  Missing element", false},
+		"before its add":     {edn(false, "read #{1}", "add 1"), "INVALID  Read of a value", false},
+	} {
+		path := filepath.Join(t.TempDir(), "history")
+		if err := os.WriteFile(path, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, report, err := JudgeFile(t.Context(), path, "set")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var text strings.Builder
+		if err := reports.WriteText(&text, report, false); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(text.String(), c.says) || times.MatchString(text.String()) != c.isTimed {
+			t.Errorf("%s: want %q in:\n%s", name, c.says, &text)
 		}
 	}
 }

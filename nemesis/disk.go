@@ -61,7 +61,7 @@ func (failDisk) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, 
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		for wait.Sleep(ctx, 2*diskPoll) {
 			if i.processes.AdoptExit(ctx, node, p.ID) {
-				return fmt.Sprintf("%s: its process exited %s after the fault took effect", node,
+				return fmt.Sprintf("%s: its process had exited %s after the fault took effect", node,
 					time.Since(began).Round(time.Millisecond)), nil
 			}
 		}

@@ -34,7 +34,7 @@ func (badNetwork) Inject(ctx context.Context, i *Injector, p Planned) (Proof, er
 const trafficPoll = 500 * time.Millisecond
 
 // Sustain fails if the system sends nothing over the degraded links, or none of it is hit. Probes have shown before
-// that it would be.
+// that it would be. The polls miss the beginning and the end of the fault, so only its healing counts all packets.
 func (badNetwork) Sustain(ctx context.Context, i *Injector, p Planned) ([]string, error) {
 	degradation, traffic := degradationOf(p), &network.Traffic{}
 	for wait.Sleep(ctx, trafficPoll) {
@@ -42,12 +42,11 @@ func (badNetwork) Sustain(ctx context.Context, i *Injector, p Planned) ([]string
 		i.network.Watch(uncut, degradation, traffic)
 		cancel()
 	}
-	result := fmt.Sprintf("%s: the system sent %d packets over these links, and %d were hit", degradation.Kind,
-		traffic.Packets, traffic.Hits)
 	if traffic.Unaffected(degradation) {
-		return nil, fmt.Errorf("%w: %s", errNoEffect, result)
+		return nil, fmt.Errorf("%w: %s: between the polls of these links the system sent %d packets, and none was hit",
+			errNoEffect, degradation.Kind, traffic.Packets)
 	}
-	return []string{result}, nil
+	return nil, nil
 }
 
 func (badNetwork) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {

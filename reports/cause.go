@@ -9,8 +9,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/crashes"
-	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/internal/run/causes"
 )
 
@@ -24,33 +22,11 @@ func (r *Run) Cause() causes.Cause {
 	if at < 0 {
 		return c
 	}
-	place := ""
-	if crash := r.crashOf(&r.Results[at]); crash != nil {
-		if strings.Contains(c.LookAt, "("+filepath.Base(crash.Frame.File)+")") { // The advice has that place already.
-			return c
-		}
-		place = crash.Place()
-	}
-	if place == "" && c.LookAt != "" {
-		place = r.printerOfExit(&r.Results[at])
-	}
-	if place != "" {
-		c.LookAt = strings.TrimSuffix(place+", and at "+c.LookAt, ", and at ")
+	crash := r.crashOf(&r.Results[at])
+	if crash != nil && crash.Place() != "" && !strings.Contains(c.LookAt, "("+filepath.Base(crash.Frame.File)+")") {
+		c.LookAt = strings.TrimSuffix(crash.Place()+", and at "+c.LookAt, ", and at ")
 	}
 	return c
-}
-
-// printerOfExit describes the place of a crash without a stack by its message; "" if the result has no such crash.
-func (r *Run) printerOfExit(result *checkers.Result) string {
-	end := r.firstFinding(result).Exit
-	if end == nil {
-		return ""
-	}
-	line, _ := crashes.Reason(tailOf(*end))
-	if line == "" {
-		return ""
-	}
-	return `the code that prints "` + safeLine(excerpt.Untimed(line), 80) + `"`
 }
 
 const findingAbove = "the finding above"
@@ -87,8 +63,7 @@ func (d *pageData) explain(files *nodeFiles) {
 	d.Broken = slices.DeleteFunc(d.Broken, d.onlyRepeatsCrash)
 	d.Notes = lists.Map(d.Run.Notes, d.Crash.withoutQuote)
 	d.Rest = d.Crash.withoutQuote(d.Rest)
-	if d.Verdict == string(checkers.Invalid) {
-		c := d.Run.Cause()
+	if c := d.Run.Cause(); c.Text != "" {
 		d.Cause = &causeView{Cause: c}
 		broken := slices.IndexFunc(d.Broken, func(s sectionView) bool { return s.Heading == c.Checker })
 		switch {

@@ -71,18 +71,6 @@ func TestTheEvidenceOfTheCauseComesBeforeTheTimeAxis(t *testing.T) {
 	lacks(t, written(t, WriteHTML, validRun(100)), "Likely cause")
 }
 
-func TestPreVotesAreDrawnForVotesThatALeaderLacked(t *testing.T) {
-	r := promiseBroken(t, "n2#2")
-	for term, drawn := range map[string]bool{"2": true, "1": false} {
-		r.Traces["n3"] = withFiles(t, &Run{}, nil, map[string]string{
-			"n3": traced(4*time.Second, 1, "n3#3", `"ev":"preVoteSend","to":"n2#2","t":`+term),
-		}).Traces["n3"]
-		if got := strings.Contains(written(t, WriteHTML, r), `<path fill="none" class="against"`); got != drawn {
-			t.Errorf("a pre-vote for term %s is drawn: %t", term, got)
-		}
-	}
-}
-
 func TestTheWriteThatAFailureHidesIsDrawn(t *testing.T) {
 	for outcome, drawn := range map[histories.Type]bool{histories.Fail: true, histories.Info: false} {
 		history := []histories.Event{

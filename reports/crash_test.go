@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -96,7 +95,7 @@ func TestAFailureNamesTheConditionsThatItNeeds(t *testing.T) {
 	lacks(t, written(t, plainText, valid), "link delay")
 }
 
-func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
+func TestANodeKnowsNoLeaderOnlyIfItsSystemNamesLeaders(t *testing.T) {
 	status := func(node, role string, term uint64, leader string) histories.Event {
 		return histories.Event{Node: node, Status: &histories.Status{Up: true, Role: role, Term: term, Leader: leader}}
 	}
@@ -105,9 +104,7 @@ func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
 		history []histories.Event
 		want    pictures.State
 	}{
-		"its term has a leader":    {[]histories.Event{unnamed, leader}, pictures.Following},
-		"it is in a later term":    {[]histories.Event{status("n2", "follower", 3, ""), leader}, pictures.Seeking},
-		"no node leads":            {[]histories.Event{unnamed}, pictures.Seeking},
+		"no follower names one":    {[]histories.Event{unnamed, leader}, pictures.Following},
 		"others name their leader": {[]histories.Event{unnamed, leader, status("n3", "follower", 2, "n1")}, pictures.Seeking},
 	} {
 		if got := staysOf(c.history, time.Second, nil, nil, nil)[0]; got.state != c.want {
@@ -116,14 +113,6 @@ func TestANodeThatDoesNotNameItsLeaderFollowsTheLeaderOfItsTerm(t *testing.T) {
 	}
 	if got := staysOf([]histories.Event{unnamed, leader}, time.Second, nil, nil, nil)[0].Text(); got != "follower or candidate in term 2" {
 		t.Errorf("a node that may campaign in the term of a leader is called %q", got)
-	}
-	gone := histories.Event{Time: time.Second, Node: "n1", Status: &histories.Status{}}
-	stays := staysOf([]histories.Event{unnamed, leader, gone}, time.Minute, nil, nil, nil)
-	if rows := changesOf(stays, nil); slices.ContainsFunc(rows, func(row []string) bool { return row[1] == unnamed.Node }) {
-		t.Errorf("a node whose status has not changed is in %q", rows)
-	}
-	if last := stays[len(stays)-1]; stays[0].To != gone.Time || last.Node != "n2" || last.state != pictures.Seeking {
-		t.Errorf("after the leader is gone: %+v", stays)
 	}
 }
 
@@ -180,7 +169,6 @@ func TestACrashAppearsOnceWithTheFilesThatLostData(t *testing.T) {
 	for name, report := range map[string]string{
 		"page": top + bottom, "terminal": written(t, plainText, r), "summary": written(t, WriteSummary, r),
 	} {
-		report = regexp.MustCompile(`the code that prints\s[^,]*`).ReplaceAllString(report, "")
 		for _, text := range []string{"the log has a gap", "In the power failure at 2.000 s, n2 lost 512 bytes in raft.log and state."} {
 			if n := strings.Count(report, text); n != 1 {
 				t.Errorf("the %s has %q %d times", name, text, n)

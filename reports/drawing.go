@@ -9,30 +9,14 @@ import (
 
 // The diagrams of proofs are laid out as data. The template draws them, and escapes every text in them.
 
-const (
-	pictureWidth = 1150
-	halfWindow   = 840 // of a laptop
-)
+// halfWindow is half the width of the window of a laptop.
+const halfWindow = 840
 
 // px is a length or a place in a diagram, in pixels.
 type px float64
 
 // String writes one decimal at most.
 func (p px) String() string { return strconv.FormatFloat(math.Round(float64(p)*10)/10, 'f', -1, 64) }
-
-// Fits returns the class by which the style replaces a diagram of this width by its [ladder], in windows that are too
-// narrow. A diagram shrinks by a fifth at most.
-func (p px) Fits() string {
-	switch {
-	case p <= halfWindow+1:
-		return "from-720"
-	case p <= 1040:
-		return "from-880"
-	case p <= 1440:
-		return "from-1200"
-	}
-	return "too-wide"
-}
 
 // box is a rectangle. Its title is shown below the pointer.
 type box struct {
@@ -59,8 +43,6 @@ var inks = map[string][]string{
 	"open": {"stroke", "#1a1d21", "stroke-dasharray", "4 3"}, "txn": {"fill", "#f5f6f8", "stroke", "#59636e"},
 	"event": {"fill", "#f5f6f8", "stroke", "#59636e"}, "guilty-event": {"stroke", "#c4202c", "stroke-width", "2.6"},
 	"before": {"stroke", "#1a1d21"}, "against": {"stroke", "#c4202c", "stroke-width", "2"},
-	"message": {"stroke", "#59636e"}, "own": {"stroke", "#1a1d21", "stroke-width", "2.6"},
-	"lost":   {"stroke", "#c4202c", "stroke-dasharray", "5 3"},
 	"letter": {"font-weight", "700"}, "op": {"font-weight", "600"}, "lane-name": {"font-weight", "600"},
 	"violated": {"fill", "#c4202c"}, "tick": {"fill", "#59636e"}, "name": {"fill", "#59636e"},
 }

@@ -7,10 +7,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
@@ -54,15 +52,13 @@ func init() {
 	RegisterSection(invariantsSection)
 	RegisterSection(leadersSection)
 	RegisterSection(logsSection)
-	RegisterSection(livenessSection)
 	RegisterSection(servingSection)
 	RegisterSection(availabilitySection)
 	RegisterSection(agreementSection)
-	RegisterSection(faultsSection)
+	RegisterSection(func(e *checkers.FaultsEvidence) Section { return Section{Undecided: e.Problems} })
 	RegisterSection(coverageSection)
 	RegisterSection(statisticsSection)
 	RegisterSection(errorsSection)
-	RegisterSection(messagesSection)
 }
 
 func findingsSection(e *checkers.FindingsEvidence) Section {
@@ -127,26 +123,6 @@ func logsSection(e *checkers.LogsEvidence) Section {
 	return tablesWithRows(t)
 }
 
-func livenessSection(e *checkers.LivenessEvidence) Section {
-	t := checkers.Table{
-		Title:   "First success at the end of the run, by node",
-		Columns: []string{"node", "an operation that it got succeeded after"},
-		Text: fmt.Sprintf("The times count from %s, even if the clients sent nothing then. The limit of %s begins with "+
-			"the next operation that a node gets. If a node answers that it is not the leader, another one may complete "+
-			"the operation. Only the operations of the clients count, and not the requests of further checks.",
-			clock(e.HealedAt), duration(e.Bound)),
-	}
-	for _, node := range slices.Sorted(maps.Keys(e.Answered)) {
-		t.Rows = append(t.Rows, []string{node, duration(e.Answered[node])})
-	}
-	for _, node := range e.Silent {
-		if _, late := e.Answered[node]; !late {
-			t.Rows = append(t.Rows, []string{node, "none"})
-		}
-	}
-	return tablesWithRows(t)
-}
-
 func servingSection(e *checkers.ServingEvidence) (s Section) {
 	for _, silence := range e.Silent {
 		faults := "No fault was active."
@@ -184,27 +160,7 @@ func availabilitySection(e *checkers.AvailabilityEvidence) Section {
 	for _, o := range e.Outages {
 		outages.Rows = append(outages.Rows, []string{clock(o.From), clock(o.To), strings.Join(o.Faults, "; ")})
 	}
-	recoveries := checkers.Table{
-		Title: "The workload after each fault",
-		Text: "Time until a write of the workload succeeded that was sent after the fault took effect, or after it was " +
-			"healed. It includes any time in which the workload sent none, so the cluster may have recovered earlier. " +
-			"Reads count only in a workload without writes.",
-		Columns: []string{"#", "fault", "took effect", "first success after", "healed", "first success after"},
-	}
-	after := func(d time.Duration) string {
-		if d < 0 {
-			return "none until the workload ended"
-		}
-		return duration(d)
-	}
-	for _, r := range e.Recoveries {
-		row := []string{fmt.Sprint(r.ID), r.Title(), clock(r.Landed), after(r.AfterHit), "–", "–"}
-		if r.Healed > 0 {
-			row[4], row[5] = clock(r.Healed), after(r.AfterAll)
-		}
-		recoveries.Rows = append(recoveries.Rows, row)
-	}
-	return tablesWithRows(outages, recoveries)
+	return tablesWithRows(outages)
 }
 
 func agreementSection(e *checkers.AgreementEvidence) Section {
@@ -227,18 +183,6 @@ func agreementSection(e *checkers.AgreementEvidence) Section {
 	return tablesWithRows(t)
 }
 
-func faultsSection(e *checkers.FaultsEvidence) Section {
-	text := faultCounts(e) + "."
-	var byName []string
-	for _, name := range slices.Sorted(maps.Keys(e.ByName)) {
-		byName = append(byName, fmt.Sprintf("%s %d", histories.FaultTitle(name), e.ByName[name]))
-	}
-	if len(byName) > 0 {
-		text += " By kind: " + strings.Join(byName, ", ") + "."
-	}
-	return Section{Heading: faultsHeading, Tables: []checkers.Table{{Text: text}}, Undecided: e.Problems}
-}
-
 func coverageSection(e *checkers.CoverageEvidence) Section {
 	s := Section{Heading: faultsHeading}
 	if len(e.Missed) > 0 {
@@ -247,19 +191,10 @@ func coverageSection(e *checkers.CoverageEvidence) Section {
 		})
 	}
 	t := checkers.Table{Title: "Coverage by kind of fault", Columns: []string{
-		"fault", "took effect", "involving the leader as last seen", "leader in a minority of all nodes",
-		"in a majority", "time until its healing began", "operations in flight at its start", "operations in that time",
+		"fault", "took effect", "time until its healing began", "operations in that time",
 	}}
-	ofLeader := grouped
-	if e.LeaderUnknown {
-		ofLeader = func(int) string { return "unknown" }
-	}
 	for _, f := range e.Faults {
-		t.Rows = append(t.Rows, []string{
-			f.Title(), grouped(f.Landed), ofLeader(f.OnLeader),
-			ofLeader(f.LeaderInMinority), ofLeader(f.LeaderInMajority),
-			duration(f.InForce), grouped(f.InFlight), grouped(f.During),
-		})
+		t.Rows = append(t.Rows, []string{f.Title(), grouped(f.Landed), duration(f.InForce), grouped(f.During)})
 	}
 	s.Tables = append(s.Tables, tablesWithRows(t).Tables...)
 	return s
@@ -287,17 +222,7 @@ func statisticsSection(e *checkers.Statistics) Section {
 		}
 		operations.Rows = append(operations.Rows, row)
 	}
-	phases := checkers.Table{
-		Title: "Throughput of ok operations", Columns: []string{"part of the run", "from", "to", "ok", "ok per second"},
-		Text: "The parts during and between faults may consist of several periods, of which the times are the outer " +
-			"bounds. An operation that ends exactly at a bound counts for the later part.",
-	}
-	for _, p := range e.Phases {
-		phases.Rows = append(phases.Rows, []string{
-			p.Name, clock(p.From), clock(p.To), grouped(p.OK), fmt.Sprintf("%.0f", p.PerSec),
-		})
-	}
-	s := tablesWithRows(operations, phases)
+	s := tablesWithRows(operations)
 	s.Heading = "Operations"
 	return s
 }
@@ -321,17 +246,6 @@ func errorsSection(e *checkers.ErrorsEvidence) Section {
 		s.Tables = append(s.Tables, checkers.Table{Text: plural(e.More, "further kind") + " omitted: see history.jsonl."})
 	}
 	return s
-}
-
-func messagesSection(e *checkers.MessagesEvidence) Section {
-	t := checkers.Table{Title: "Messages", Columns: []string{"messages", "number", "per operation"}}
-	for _, row := range []struct {
-		of string
-		n  int
-	}{{"all", e.Clients + e.Servers}, {"from and to clients", e.Clients}, {"between servers", e.Servers}} {
-		t.Rows = append(t.Rows, []string{row.of, grouped(row.n), fmt.Sprintf("%.2f", e.PerOperation(row.n))})
-	}
-	return Section{Heading: "Messages", Tables: []checkers.Table{t}}
 }
 
 // tablesWithRows returns a section with the tables that are not empty.

@@ -19,12 +19,11 @@ import (
 // Excerpts of the nodes' logs and traces around a violation, a column for each, next to the operations and faults.
 
 const (
-	excerptsDrawn = 3  // violations with excerpts
-	excerptRows   = 16 // for the end of a proof
-	leadRows      = 8  // for the time before that
-	maxCell       = 8  // lines of a file in a cell
-	lineText      = 220
-	maxExcerpt    = 400 * time.Millisecond // of a longer proof only the end is shown in detail
+	excerptRows = 16 // for the end of a proof
+	leadRows    = 8  // for the time before that
+	maxCell     = 8  // lines of a file in a cell
+	lineText    = 220
+	maxExcerpt  = 400 * time.Millisecond // of a longer proof only the end is shown in detail
 )
 
 // excerptView has the excerpts of a time.
@@ -94,8 +93,6 @@ type nodeFiles struct {
 	run    *Run
 	open   map[string]*excerpt.File // by path
 	errors map[string]string
-	// changes are the events of faults and of the nodes' status, which are few.
-	changes []histories.Event
 	// Only an observed library has members and messages.
 	members  peerlog.Members
 	messages []peerlog.Message
@@ -156,27 +153,26 @@ type excerptScope struct {
 	group    string
 	core     []histories.Operation // the operations of the proof
 	events   []happening           // the events of the proof
-	faults   []faultView
-	crash    *crash // which the page shows elsewhere; nil: none
-	isStall  bool   // the excerpts must cover all of the time from from to to
+	crash    *crash                // which the page shows elsewhere; nil: none
+	isStall  bool                  // the excerpts must cover all of the time from from to to
 }
 
 // around returns the excerpts of a failure, in which its operations and events are marked. They begin at the fault or
-// the election that has led to it.
+// the election that has led to it. A node without lines has no column, and around returns nil if no node has any.
 func (f *nodeFiles) around(scope excerptScope) *excerptView {
 	if f.run.Started.IsZero() || len(f.run.Traces)+len(f.run.Logs) == 0 {
 		return nil
 	}
-	elections := electionsIn(groupHistory(scope.group, f.run.History))
+	happened := f.run.inGroup(scope.group).Timeline
 	v := &excerptView{Detailed: max(scope.from, scope.to-maxExcerpt), Derived: f.run.Derived, group: scope.group}
 	margin := min(max((scope.to-v.Detailed)/4, 10*time.Millisecond), 250*time.Millisecond)
 	v.Detailed -= margin
-	v.From = min(v.Detailed, scope.origin(elections))
+	v.From = min(v.Detailed, scope.origin(happened))
 	v.To = scope.to + margin
 	if scope.from < v.From && len(scope.core)+len(scope.events) > 0 {
 		v.Cut = scope.from
 	}
-	now, past := scope.clusterEntries(elections, v.From, v.To)
+	now, past := scope.clusterEntries(happened, v.From, v.To)
 	columns, earlier := [][]entry{now}, [][]entry{past}
 	for _, node := range f.run.Nodes {
 		head := excerptNode{Name: node, Log: f.link(f.run.Logs[node]), Trace: f.link(f.run.Traces[node])}
@@ -185,8 +181,14 @@ func (f *nodeFiles) around(scope excerptScope) *excerptView {
 			f.reword(entries)
 		}
 		trace, started := f.readTrace(&head, v, scope.events)
+		if len(log)+len(before)+len(head.last)+len(trace)+len(started) == 0 {
+			continue
+		}
 		v.Nodes = append(v.Nodes, head)
 		columns, earlier = append(columns, slices.Concat(log, trace)), append(earlier, slices.Concat(before, started))
+	}
+	if len(v.Nodes) == 0 {
+		return nil
 	}
 	v.lay(columns, earlier)
 	return v

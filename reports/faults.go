@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
@@ -114,18 +113,4 @@ func (f *faultView) title() string {
 		text += "; " + f.Trouble
 	}
 	return text
-}
-
-// linkSigns explains the signs by which the description of a partition separates its nodes.
-var linkSigns = []Field{
-	{" | ", "x | y means that no message passes between x and y."},
-	{" -/-> ", "x -/-> y means that only the messages from x to y are lost."},
-	{" <-/- ", "x <-/- y means that only the messages from y to x are lost."},
-}
-
-// notationOf explains the signs that the faults of a situation use.
-func notationOf(s *checkers.Situation) string {
-	faults := strings.Join(slices.Concat(s.Faults, s.Healed), "\n")
-	used := lists.Filter(linkSigns, func(sign Field) bool { return strings.Contains(faults, sign.Key) })
-	return lists.Join(used, " ", func(sign Field) string { return sign.Value })
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
@@ -33,16 +32,4 @@ func TestAFaultThatTurnsOutToHaveNoEffectHasNoTimeOfEffect(t *testing.T) {
 		{Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Phase: histories.Missed, NoEffect: true}},
 	}}
 	lacks(t, r.faultViews()[0].title(), "took effect by")
-}
-
-func TestThePlanOfAReportOmitsWhatTheRunHasNotUsed(t *testing.T) {
-	r := &Run{Plan: []Field{{"workload", "register"}, {"concurrency", "10"}, {"time-limit", "2m0s"}, {"cluster", "local"}}}
-	if got := planned(r); got != "register, 10 clients, 2m0s, local cluster" {
-		t.Errorf("a real run has the plan %q", got)
-	}
-	r.Virtual = true
-	r.History = []histories.Event{{Process: histories.Observer, F: evidence.ScriptEvent, Key: evidence.ScriptBegan}}
-	if got := planned(r); got != "register, 2m0s" {
-		t.Errorf("a script in virtual time has the plan %q", got)
-	}
 }

@@ -50,7 +50,7 @@ func (r *Run) coverageFigures(e *checkers.CoverageEvidence) string {
 	}
 	summary := r.effectiveFaults(total)
 	if e.LeaderUnknown {
-		summary += "; " + (&checkers.FaultsEvidence{LeaderUnknown: true}).OnLeaderText()
+		summary += "; the leader is unknown"
 	}
 	return summary
 }
@@ -88,10 +88,4 @@ func whatPrevented(skipped, late int) string {
 		return ""
 	}
 	return " (" + strings.Join(reasons, ", and ") + ")"
-}
-
-// faultCounts says what has become of the planned faults.
-func faultCounts(e *checkers.FaultsEvidence) string {
-	return fmt.Sprintf("%d planned, %d took effect%s, %d healed, %s", e.Planned, e.Landed,
-		whatPrevented(e.Skipped, e.Late), e.Healed, e.OnLeaderText())
 }

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
@@ -43,7 +45,7 @@ func (r *Run) proof() string {
 	if c := r.decidingCrash(); c != nil {
 		return c.text()
 	}
-	return proofOf(r.provingResults())
+	return r.proofOf(r.provingResults())
 }
 
 // provingResults returns the results whose operations may explain the title. Those after a crash do not.
@@ -153,18 +155,16 @@ func (p precedence) Reason() string {
 }
 
 // proofOf lists the conflicting operations of the first violation that has few enough; nothing where there is none.
-func proofOf(results []checkers.Result) string {
+func (r *Run) proofOf(results []checkers.Result) string {
 	t := &terminal{}
-	if situation := t.operations(results); situation != nil {
+	if situation := t.operations(results, r.Timing); situation != nil {
 		t.list("active faults", situation.Faults)
-		t.list("healed before", situation.Healed)
-		t.list("leaders", situation.Leaders)
 	}
 	return strings.TrimRight(t.String(), "\n")
 }
 
-// operations writes [proofOf] without the faults and the leaders, which it returns. They may be nil.
-func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
+// operations writes [Run.proofOf] without the active faults. It returns the situation that has them, or nil.
+func (t *terminal) operations(results []checkers.Result, timing reading.Timing) *checkers.Situation {
 	all := checkers.Conflicts(results...)
 	at := slices.IndexFunc(all, func(v checkers.Violation) bool { return len(v.Core) > 0 && len(v.Core) <= maxCoreText })
 	if at < 0 {
@@ -181,12 +181,30 @@ func (t *terminal) operations(results []checkers.Result) *checkers.Situation {
 		if v.Key == "" && op.Key != "" {
 			did = op.Key + ": " + did
 		}
+		if timing == reading.WithoutTimes && op.Return == histories.Forever {
+			did += ", indeterminate"
+		}
 		who := fmt.Sprintf("process %d", op.Process)
 		if op.IsInitial() {
 			who = "initial value"
 		}
-		t.line("  %2s  %12s – %-12s  %-12s %-6s %s", operationLabel(i), clock(op.Call), returned(op), who, op.Node, did)
+		t.line("  %2s  %s%-12s %-6s %s", operationLabel(i), periodOf(op, timing), who, op.Node, did)
 	}
 	t.list("why", reasons(v))
 	return v.Situation
+}
+
+// periodOf returns the column that says when an operation started and returned. A history without times has none.
+func periodOf(op histories.Operation, timing reading.Timing) markup {
+	from, to := clock(op.Call), returned(op)
+	switch timing {
+	case reading.WithoutTimes:
+		return ""
+	case reading.ByLines:
+		from = fmt.Sprint("line ", op.Call.Milliseconds())
+		if op.Return != histories.Forever {
+			to = fmt.Sprint(op.Return.Milliseconds())
+		}
+	}
+	return markup(fmt.Sprintf("%12s – %-12s  ", from, to))
 }

@@ -52,7 +52,7 @@ func (r *Run) groupsInWords() string {
 	if len(groups) < 2 {
 		return ""
 	}
-	busy := lists.Filter(groups, func(g groupView) bool { return !g.isIdle() })
+	busy := lists.Filter(groups, func(g groupView) bool { return !g.isIdle })
 	return plural(len(groups), "Raft group") + ", " + grouped(len(busy)) + " with operations of the workload"
 }
 

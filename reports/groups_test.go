@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -84,7 +83,7 @@ func TestTheGroupOfAViolationIsTheFirstOfAThousand(t *testing.T) {
 	}
 	r.Verdict, r.Results[1] = "invalid", checkers.Result{Checker: "one-leader-a-term", Verdict: checkers.Invalid, Group: "999", Evidence: e}
 	axis := axisOfRun(r)
-	if len(axis.Nodes) != 5+groupsDrawn+1 || axis.Nodes[5] != "group 999" || axis.Nodes[13] != "992 more" {
+	if len(axis.Nodes) != 5+groupsDrawn || axis.Nodes[5] != "group 999" {
 		t.Errorf("lanes %q", axis.Nodes)
 	}
 	for _, stay := range axis.Stays {
@@ -95,7 +94,7 @@ func TestTheGroupOfAViolationIsTheFirstOfAThousand(t *testing.T) {
 	page := written(t, WriteHTML, r)
 	for _, want := range []string{
 		"Two leaders in term 3 in group 999", "Term 3 of group 999 had 2 leaders", "2 leaders in term 3 of group 999",
-		"1,000 groups, of which the workload left 999 idle", "984 more", "Nodes of group 999", "901 later rows omitted",
+		"Nodes of group 999, and the leaders of 8 of 1,000 Raft groups", "901 later rows omitted",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)
@@ -131,9 +130,9 @@ func TestADeletedGroupEndsWhenItsNameIsUsedAgain(t *testing.T) {
 			Time: time.Duration(i+1) * time.Second, Process: histories.Observer, Node: "n1", Status: &status,
 		})
 	}
-	rows := fmt.Sprint(groupsTable(groupsOf(r, "a")).Rows)
-	if want := "[[a#2 n1 n1, term 3 2 0.000 s 0 0] [a#1  n1, term 1 1 0.000 s 0 0]]"; rows != want {
-		t.Errorf("%s, want %s", rows, want)
+	groups := groupsOf(r, "a")
+	if len(groups) != 2 || groups[0].name != "a#2" || groups[1].tenures[0].to != 2*time.Second {
+		t.Errorf("the groups are %+v, want a#2, and then a#1 until 2 s", groups)
 	}
 }
 

@@ -91,7 +91,6 @@ type pageData struct {
 	Facts      []fact
 	Contents   []Field // headings and their anchors
 	Timeline   *timeAxis
-	Groups     []tableView // empty: the system has one Raft group
 	Violations []violationView
 	Further    []checkers.Violation // listed without pictures
 	LeftOut    int                  // violations beyond those
@@ -110,7 +109,6 @@ type sectionView struct {
 	Heading, Summary string
 	Tables           []tableView
 	First            bool // the page shows the section unfolded
-	Situation        *checkers.Situation
 	Excerpt          *excerptView
 	Picture          *sequence
 	Stacks           []stacksView
@@ -148,16 +146,12 @@ func PageStyle() []byte { return []byte(pageStyle()) }
 // page has the verdict, its explanation, the time axis, and the tables. Without its script it is complete, and the time
 // axis is a picture.
 func (r *Run) page() (page, error) {
-	operations := histories.Operations(r.History)
 	data := &pageData{Run: r, Faults: r.shownFaults()}
 	files := newNodeFiles(r)
 	defer files.close()
 	var err error
-	if data.Timeline, err = timelineOf(r, operations, data.Faults, files); err != nil {
+	if data.Timeline, err = timelineOf(r, histories.Operations(r.History), data.Faults, files); err != nil {
 		return page{}, err
-	}
-	if t := data.Timeline; t != nil && len(t.groups) > 0 {
-		data.Groups = viewTables([]checkers.Table{groupsTable(t.groups)})
 	}
 	data.gather()
 	data.prove(files)
@@ -165,7 +159,7 @@ func (r *Run) page() (page, error) {
 		data.Rest = r.explanation()
 	}
 	data.explain(files)
-	data.Facts, data.Contents = factsOf(r, len(operations), data), data.contents()
+	data.Facts, data.Contents = factsOf(r), data.contents()
 	data.Faults, data.FaultsCut = limited(data.Faults, faultsListed)
 	return page{
 		Title:     strings.TrimSuffix(strings.ToUpper(r.Verdict)+": "+r.Name+": "+r.Title, ": "),
@@ -177,11 +171,9 @@ func (r *Run) page() (page, error) {
 			"ink":      inkOf,
 			"textink":  textInkOf,
 			"meaning":  meaning,
-			"methods":  methodsOf,
 			"picture":  safePicture,
 			"lines":    func(s string) []string { return strings.Split(strings.TrimSpace(s), "\n") },
 			"first":    firstLine,
-			"notation": notationOf,
 			"outcome":  outcome,
 			"returned": returned,
 			"took":     took,

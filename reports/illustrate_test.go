@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,10 +46,22 @@ func TestALivenessFailureHasAPictureAndTheStacksOfItsSilentNodes(t *testing.T) {
 	lacks(t, written(t, WriteHTML, r), "Stacks of")
 	r.Verdict, r.Results[3].Verdict = "invalid", checkers.Invalid
 	checkers.Find[*checkers.LivenessEvidence](r.Results...).Silent = []string{"n1", "n2", "n4"}
-	above, _, _ := strings.Cut(written(t, WriteHTML, r), "First success at the end of the run")
-	wants(t, above, "<h1>No recovery on n1, n2 and n4", "✗ has not served its", "Stacks of n1", "Stacks of n2", "at Node.append",
+	above, _, _ := strings.Cut(written(t, WriteHTML, r), "<h2>Timeline")
+	wants(t, above, "<h1>No recovery on n1, n2 and n4", "✗ No recovery on n1, n2 and n4", "Stacks of n1", "Stacks of n2", "at Node.append",
 		"><pre>2 × goroutine 8 [sync.Mutex.Lock]:\nmain.(*node).read\n\t/src/node.go:71</pre><pre>goroutine 7 ")
 	lacks(t, above, "Stacks of n3", "Stacks of n4", "force gc", "VM Thread")
+}
+
+func TestARepeatedHealingIsNoRestart(t *testing.T) {
+	r := execute(t, "100 kill n2 200; 900 exits n1 fatal: boom")
+	for _, at := range []time.Duration{300 * time.Millisecond, 600 * time.Millisecond} {
+		r.History = slices.Insert(r.History, len(r.History)-1, histories.Event{
+			Time: at, Process: histories.Nemesis, Fault: &histories.Fault{ID: 1, Name: "kill", Phase: histories.Heal, Nodes: []string{"n2"}},
+		})
+	}
+	if n := strings.Count(written(t, WriteHTML, r), "nemesis: restart n2"); n != 1 {
+		t.Errorf("the diagram has %d restarts, want 1", n)
+	}
 }
 
 func TestColourCodesAreRemovedFromLogsAndFindings(t *testing.T) {

@@ -32,18 +32,14 @@ func incidentsOf(r *Run, claims map[string]leaderClaims) (list []incident, timel
 	}
 	for _, result := range r.Results {
 		switch result.Evidence.(type) {
-		case *checkers.ExitsEvidence, *checkers.LivenessEvidence, *checkers.ServingEvidence:
-			if events := r.failedEvents(result.Evidence); result.Verdict == checkers.Invalid && len(events) > 0 {
-				list = append(list, incident{events[0].At, true, events[0].Node + " " + events[0].Text})
+		case *checkers.ExitsEvidence, *checkers.LivenessEvidence, *checkers.ServingEvidence, *checkers.AgreementEvidence:
+			if result.Verdict == checkers.Invalid {
+				failure := r.accusation(&result)
+				list = append(list, incident{failure.At, true, failure.Text})
 			}
 		}
 	}
 	wall := r.checked().WallClock()
-	if e := checkers.Find[*checkers.AgreementEvidence](r.Results...); e != nil && len(e.Differences) > 0 &&
-		len(e.States) > 0 {
-		last := slices.MaxFunc(e.States, func(a, b checkers.NodeState) int { return cmp.Compare(a.Time, b.Time) })
-		list = append(list, incident{last.Time, true, "nodes have different states"})
-	}
 	for _, v := range brokenInvariants(r.Results) {
 		at := wall.OfViolation(v)
 		switch {

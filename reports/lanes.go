@@ -23,8 +23,7 @@ type stay struct {
 	Rivals   []string // of a leader: other leaders of its term
 	Led      int      // of a node with several Raft groups: how many it leads
 	state    pictures.State
-	// isInferred is true if the stay begins with a status of another node or with a change of the faults, which says
-	// nothing new about this node.
+	// isInferred is true if the stay begins with a change of the faults, which says nothing new about this node.
 	isInferred bool
 }
 
@@ -50,9 +49,10 @@ func staysOf(
 		last[e.Node] = len(stays)
 		stays = append(stays, stay{Node: e.Node, Status: *e.Status, From: e.Time, To: end, Led: led.By(e.Node)})
 	}
+	namesLeaders := slices.ContainsFunc(stays, func(s stay) bool { return !s.leads() && s.Status.Leader != "" })
 	var judged []stay
 	for _, s := range stays {
-		s.judge(claims)
+		s.judge(claims, namesLeaders)
 		if s.state == pictures.Silent {
 			judged = append(judged, s.splitByFaults(faults, effects)...)
 		} else {
@@ -60,50 +60,14 @@ func staysOf(
 		}
 	}
 	slices.SortStableFunc(judged, func(a, b stay) int { return cmp.Compare(a.From, b.From) })
-	return withFollowers(judged)
-}
-
-// withFollowers is for a system whose status only says whether a node leads. A node is drawn like a follower for as
-// long as another one leads its term, although it may be a candidate that has lost.
-func withFollowers(stays []stay) []stay {
-	if slices.ContainsFunc(stays, func(s stay) bool { return !s.leads() && s.Status.Leader != "" }) {
-		return stays // the nodes say whom they follow
-	}
-	led := make(map[termKey][]stay)
-	for _, s := range stays {
-		if s.leads() {
-			term := termKey{s.Status.Generation, s.Status.Term}
-			led[term] = append(led[term], s)
-		}
-	}
-	var rests []stay // in which the leader is gone
-	for i := range stays {
-		s := &stays[i]
-		if s.state != pictures.Seeking || s.Status.Role != "follower" {
-			continue
-		}
-		rest := *s
-		rest.isInferred = true
-		for _, leader := range led[termKey{s.Status.Generation, s.Status.Term}] {
-			if leader.From < s.To && s.From < leader.To {
-				s.state = pictures.Following
-				rest.From = max(rest.From, leader.To)
-			}
-		}
-		if s.state == pictures.Following && rest.From < s.To {
-			s.To = rest.From
-			rests = append(rests, rest)
-		}
-	}
-	stays = append(stays, rests...)
-	slices.SortStableFunc(stays, func(a, b stay) int { return cmp.Compare(a.From, b.From) })
-	return stays
+	return judged
 }
 
 func (s *stay) leads() bool { return s.Status.Up && s.Status.Role == "leader" }
 
-// judge sets the node's state, given those of the others.
-func (s *stay) judge(claims leaderClaims) {
+// judge sets the node's state, given those of the others. A status without a leader shows that the node knows none only
+// if its system names leaders at all.
+func (s *stay) judge(claims leaderClaims, namesLeaders bool) {
 	switch {
 	case !s.Status.Up:
 		s.state = pictures.Silent
@@ -116,7 +80,7 @@ func (s *stay) judge(claims leaderClaims) {
 				s.state, s.Rivals = pictures.Rival, append(s.Rivals, claim.node)
 			}
 		}
-	case s.Status.Role == "follower" && s.Status.Leader != "" || s.Status.Groups != nil:
+	case s.Status.Role == "follower" && (s.Status.Leader != "" || !namesLeaders) || s.Status.Groups != nil:
 		s.state = pictures.Following
 	default:
 		s.state = pictures.Seeking

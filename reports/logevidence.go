@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
@@ -33,23 +32,18 @@ const (
 )
 
 // logQuotes returns what the files of the nodes say about the failure of a masked run: the exceptions that nodes have
-// survived, what a node that crashed at its start had restored, the last line of a node that hangs, and what the nodes
-// repeated during a stall.
+// survived, the last line of a node that hangs, and what the nodes repeated during a stall.
 func (r *Run) logQuotes() []logQuote {
 	if r.Verdict != string(checkers.Invalid) {
 		return nil
 	}
 	quotes := r.survivedExceptions()
-	f := r.firstFinding(r.deciding())
-	stall, isStall := r.wholeStall(f)
-	if f.Exit == nil && !isStall {
+	stall, isStall := r.wholeStall(r.firstFinding(r.deciding()))
+	if !isStall {
 		return quotes
 	}
 	files := newNodeFiles(r)
 	defer files.close()
-	if f.Exit != nil {
-		return append(quotes, files.restoredBefore(*f.Exit)...)
-	}
 	repeated := files.repeatedLines(stall)
 	last := files.lastWords(stall)
 	if last.Line != "" && !slices.ContainsFunc(repeated, func(q logQuote) bool { return q.Line == last.Line }) {
@@ -132,24 +126,6 @@ func (f *nodeFiles) linesBetween(node string, from, to time.Duration) []excerpt.
 }
 
 func quoteOf(line excerpt.Line) string { return safeLine(excerpt.Untimed(line.Text), maxQuoteLength) }
-
-// restores matches a line in which a node says what it reads back at its start.
-var restores = lazy.Compile(`(?i)\b(restor|recover|load|replay)\w*\b.*\b(snapshot|entries|wal|index)` +
-	`|\bsnapshot\b.*\b(restored|recovered|loaded)`)
-
-// restoredBefore returns what a node has logged about its state between a restart and an exit, unless it had served.
-func (f *nodeFiles) restoredBefore(end checkers.ProcessEnd) []logQuote {
-	stop := f.run.stopBefore(end)
-	if stop == nil {
-		return nil
-	}
-	lines := lists.Filter(f.linesBetween(end.Node, stop.TookEffect, end.Time), func(line excerpt.Line) bool {
-		return line.Timed && restores.MatchString(line.Text)
-	})
-	return lists.Map(lines[max(0, len(lines)-maxQuotes):], func(line excerpt.Line) logQuote {
-		return logQuote{"Before its exit, " + end.Node + " logged", quoteOf(line)}
-	})
-}
 
 // QuotedLines returns the output of the nodes that the report of an invalid run shows as evidence: that of a crash,
 // with its stack, and single lines of the logs.

@@ -98,7 +98,6 @@ func TestTheMessagesOfAStallAreCountedByKind(t *testing.T) {
 		}
 		during := stall{from: time.Second, to: time.Minute}
 		wants(t, fmt.Sprint(files.stallMessages(during)), want, "From 1.000 s to 2.000 s")
-		wants(t, fmt.Sprint(files.stallTables(during)), "n1 → n2", texts[2])
 	}
 }
 
@@ -123,25 +122,6 @@ func TestAnExceptionThatANodeHasSurvivedIsQuoted(t *testing.T) {
 		if got := fmt.Sprint(r.logQuotes()); !strings.Contains(got, c.want) || c.want == "" && got != "[]" {
 			t.Errorf("%s: got %s, want %q", name, got, c.want)
 		}
-	}
-}
-
-func TestANodeThatCrashesAtItsStartIsQuotedWithWhatItHadRestored(t *testing.T) {
-	r := validRun(100)
-	f := new(fixture)
-	f.fault(2*time.Second, 3*time.Second, "kill", "n2", "", "n2")
-	r.History = f.events
-	log := logged(time.Second, "INFO restored from snapshot 10") +
-		logged(3100*time.Millisecond, "INFO restored from snapshot 40") +
-		logged(3150*time.Millisecond, "INFO listening")
-	files := newNodeFiles(withFiles(t, r, map[string]string{"n2": log}, nil).masked())
-	defer files.close()
-	quotes := files.restoredBefore(checkers.ProcessEnd{Node: "n2", Time: 3200 * time.Millisecond})
-	if len(quotes) != 1 || !strings.Contains(quotes[0].Line, "snapshot 40") {
-		t.Errorf("got %v, want only the snapshot of the last start", quotes)
-	}
-	if quotes := files.restoredBefore(checkers.ProcessEnd{Node: "n2", Time: 1500 * time.Millisecond}); len(quotes) > 0 {
-		t.Errorf("got %v for an exit without a restart, want nothing", quotes)
 	}
 }
 

@@ -176,7 +176,7 @@ func TestNothingThatANightNamesBecomesMarkup(t *testing.T) {
 	if strings.Contains(page, "<script") || strings.Contains(page, `href="javascript`) || strings.Contains(page, `" onclick="`) {
 		t.Error("the page holds markup of a name")
 	}
-	summary, _, _ = strings.Cut(summary, "Reproduce:") // what follows is code, which shows all as it is
+	summary, _, _ = strings.Cut(summary, "Rerun:") // what follows is code, which shows all as it is
 	summary = regexp.MustCompile("(?m)^- (rerun|report): `` .* ``$").ReplaceAllString(summary, "")
 	if strings.Contains(summary, "<script") || strings.Contains(strings.ReplaceAll(summary, `\]`, ""), "](javascript") || strings.Contains(text, "\x1b") || strings.Contains(junit, "\x1b") {
 		t.Errorf("markup or control characters:\n%s\n%s", summary, text)

@@ -131,7 +131,7 @@ func (n night) summary(m *markdownText) {
 	}
 	m.printf("\nSeed %d.", n.Seed)
 	m.report(n.Job, "index.html")
-	m.printf(" Reproduce: %s\n", codeSpan(n.Command))
+	m.printf(" Rerun: %s\n", codeSpan(n.Command))
 }
 
 // summarizeSearches writes what the searches of a test have covered together, and then the summary of each.
@@ -167,7 +167,7 @@ func (n night) message() []string {
 		lines = append(lines, "• "+g.First.Title()+", "+g.Label()+": "+chatText(g.What()))
 		if g.Failure != nil && g.IsNew() {
 			lines = append(lines, chatFields(g.causeAndCommit())...)
-			lines = append(lines, "Reproduce: "+rerunOf(g.First, n.Runs))
+			lines = append(lines, "Rerun: "+rerunOf(g.First, n.Runs))
 		}
 	}
 	if more > 0 {

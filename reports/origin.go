@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/run/statement"
+	"github.com/capsize-raft/capsize/internal/run/timeline"
 )
 
-// This file decides where the excerpts of a failure begin, and what their first column shows.
+// This file decides where the excerpts of a failure begin, and which events of the cluster stand beside them.
 
 const (
 	// maxFaultAge is how long before a proof a fault may have ended, or a leader may have been elected, and still
@@ -20,38 +22,56 @@ const (
 	campaignTime = 500 * time.Millisecond
 )
 
-// election is the first poll that shows a new leader.
-type election struct {
-	at   time.Duration
-	node string
-	term uint64
+// landmark is an event by which a reader finds their way through a failure: a step of a fault, a restart, the first
+// poll that shows a leader, or a step of an operation of the proof.
+type landmark struct {
+	record statement.Record
+	kind   string // It is the kind of an [entry].
+	node   string // It is empty unless a node is the subject of the text.
+	text   string
+	until  time.Duration // An excerpt that begins later omits the landmark.
 }
 
-// electionsIn returns the elections after the first one, which every run has.
-func electionsIn(history []histories.Event) []election {
-	var elections []election
-	terms := make(map[string]uint64) // in which the nodes lead
-	for i := range history {
-		e := &history[i]
-		if e.Status == nil || !e.Status.Up {
-			continue
+func (m landmark) at() time.Duration {
+	_, at := m.record.Span()
+	return at
+}
+
+func byRecord(a, b landmark) int { return a.record.Compare(b.record) }
+
+// landmarksOf returns the landmarks of a timeline in the order of the history.
+func landmarksOf(t *timeline.Timeline) (marks []landmark) {
+	for _, f := range t.Faults {
+		name := strings.TrimSpace(f.Name + " " + cmp.Or(f.Detail, (&faultView{f}).Whom()))
+		effective, ended := f.Verified()
+		if f.HasEffect && !f.Course.WasInVain() {
+			marks = append(marks, landmark{effective, "fault", "", name + " has taken effect", f.End(histories.Forever)})
 		}
-		if e.Status.Role != "leader" {
-			delete(terms, e.Node)
-			continue
-		}
-		if term, leads := terms[e.Node]; !leads || term != e.Status.Term {
-			elections = append(elections, election{e.Time, e.Node, e.Status.Term})
-			terms[e.Node] = e.Status.Term
+		if f.HasEnded {
+			marks = append(marks, landmark{ended, "fault", "", name + " has been healed", f.Healed})
 		}
 	}
-	return elections[min(1, len(elections)):]
+	for _, node := range t.Nodes {
+		for _, c := range t.ChangesOf(node, t.End()) {
+			if c.Kind == timeline.Restart && t.Effects.Of(c.Fault.Kind).Silences {
+				marks = append(marks, landmark{c.Record, "fault", "", "restart " + node, c.At})
+			}
+		}
+	}
+	for _, e := range t.Elections {
+		if _, at := e.Seen.Record.Span(); e.Seen.Record.Exists() {
+			text := "is seen to lead" + histories.InTerm(" term %d", e.Seen.Term)
+			marks = append(marks, landmark{e.Seen.Record, "election", e.Node, text, at})
+		}
+	}
+	slices.SortStableFunc(marks, byRecord)
+	return marks
 }
 
 // origin returns when the events began that have led to the failure. That is the fault from which a crashed node had
 // not recovered, or else the fault before the last election, that election, or the last fault. Without any of them it
 // is the end of the proof.
-func (s excerptScope) origin(elections []election) time.Duration {
+func (s excerptScope) origin(t *timeline.Timeline) time.Duration {
 	if s.crash != nil && s.crash.stop != nil {
 		return s.crash.stop.Inject
 	}
@@ -59,14 +79,14 @@ func (s excerptScope) origin(elections []election) time.Duration {
 		return max(0, s.from-campaignTime)
 	}
 	origin := s.to
-	latest := s.to // for the effect of the fault
-	for _, e := range elections {
-		if e.at >= s.from-maxFaultAge && e.at <= s.to {
-			origin = max(0, e.at-campaignTime)
-			latest = e.at
+	latest := s.to                                             // for the effect of the fault
+	for _, e := range t.Elections[min(1, len(t.Elections)):] { // Every run has a first election.
+		if e.At >= s.from-maxFaultAge && e.At <= s.to {
+			origin = max(0, e.At-campaignTime)
+			latest = e.At
 		}
 	}
-	for _, f := range slices.Backward(s.faults) {
+	for _, f := range slices.Backward(t.Faults) {
 		if f.HasEffect && f.TookEffect <= latest && f.End(s.to) >= min(s.from, latest)-maxFaultAge {
 			return f.Inject
 		}
@@ -74,49 +94,40 @@ func (s excerptScope) origin(elections []election) time.Duration {
 	return origin
 }
 
-// clusterEntries returns the events of the proof's operations, of the faults and of the elections within a time, and
-// those before it: all of the operations, and those of faults that were still active.
-func (s excerptScope) clusterEntries(elections []election, from, to time.Duration) (now, before []entry) {
-	add := func(kind string, at time.Duration, text string) {
-		e := entry{Kind: kind, At: at, Timed: true, Text: text, Guilty: kind == "operation" || kind == "exit"}
-		switch {
-		case at < from:
-			before = append(before, e)
-		case at <= to:
-			now = append(now, e)
-		}
+// clusterEntries returns the landmarks within a time, and those before it that still matter: the steps of the proof's
+// operations, and the faults that were active.
+func (s excerptScope) clusterEntries(t *timeline.Timeline, from, to time.Duration) (now, before []entry) {
+	marks := landmarksOf(t)
+	add := func(record statement.Record, kind, text string) {
+		marks = append(marks, landmark{record: record, kind: kind, text: text, until: histories.Forever})
 	}
 	for i, op := range s.core {
 		who := fmt.Sprintf("%s: process %d", operationLabel(i), op.Process)
 		// The start names no node, because the client may have been sent on to the one that answered.
-		add("operation", op.Call, who+": "+describe(asked(op))+" starts")
+		add(statement.Request(op), "operation", who+": "+describe(asked(op))+" starts")
 		if op.Node != "" {
 			who += " → " + op.Node
 		}
 		if op.Return != histories.Forever {
-			add("operation", op.Return, who+": "+describe(op)+" returns, "+outcome(op.Type))
-		}
-	}
-	for _, fault := range s.faults {
-		if fault.HasEnded && fault.Healed < from {
-			continue
-		}
-		name := strings.TrimSpace(fault.Name + " " + cmp.Or(fault.Detail, fault.Whom()))
-		if fault.HasEffect {
-			add("fault", fault.TookEffect, name+" has taken effect")
-		}
-		if fault.HasEnded {
-			add("fault", fault.Healed, name+" has been healed")
-		}
-	}
-	for _, e := range elections {
-		if e.at >= from {
-			add("election", e.at, e.node+" is seen to lead"+histories.InTerm(" term %d", e.term))
+			add(statement.Answer(op), "operation", who+": "+describe(op)+" returns, "+outcome(op.Type))
 		}
 	}
 	if s.crash != nil {
-		add("exit", s.to, "✗ "+s.crash.Node+" has exited, with the output that is shown above")
+		add(statement.Finding(s.to), "exit", "✗ "+s.crash.Node+" has exited, with the output that is shown above")
 	}
-	slices.SortStableFunc(before, func(a, b entry) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(marks, byRecord)
+	for _, m := range marks {
+		e := entry{
+			Kind: m.kind, At: m.at(), Timed: true, Text: strings.TrimSpace(m.node + " " + m.text),
+			Guilty: m.kind == "operation" || m.kind == "exit",
+		}
+		switch {
+		case m.until < from || e.At > to:
+		case e.At < from:
+			before = append(before, e)
+		default:
+			now = append(now, e)
+		}
+	}
 	return now, before[max(0, len(before)-2*maxCell):]
 }

@@ -16,16 +16,14 @@ import (
 // violationView is a violation with its diagrams.
 type violationView struct {
 	checkers.Violation
-	Number   int  // on the page, from 1
-	First    bool // the page explains it first
-	Diagram  *diagram
-	Cycle    *cycle
-	Ladder   *ladder
-	Order    []precedence
-	Picture  string // a file name that is safe to link to, or empty
-	Rows     []rowView
-	Excerpt  *excerptView
-	Messages *exchange
+	Number  int  // on the page, from 1
+	First   bool // the page explains it first
+	Diagram *diagram
+	Cycle   *cycle
+	Order   []precedence
+	Picture string // a file name that is safe to link to, or empty
+	Rows    []rowView
+	Excerpt *excerptView
 }
 
 // rowView is an operation near a violation. Its Label is empty unless it is part of the proof.
@@ -61,10 +59,8 @@ func viewViolation(v checkers.Violation) violationView {
 	view := violationView{Violation: v, Picture: safePicture(v.Picture), Order: orderOf(v, core)}
 	if isCycle(v) {
 		view.Cycle = drawCycle(v.Core, v.Order)
-		view.Ladder = cycleLadder(v.Core, v.Order)
 	} else {
 		view.Diagram = drawDiagram(core, view.Order, v.At)
-		view.Ladder = operationsLadder(core, view.Order, v.At)
 	}
 	labels := make(map[int]string)
 	for i, op := range core {

@@ -79,11 +79,11 @@ func TestWhatTheNodesWroteStandsSideBySideByTime(t *testing.T) {
 	if got := said(1); !slices.Equal(got, want) {
 		t.Errorf("of n1: %q, want %q", got, want)
 	}
-	if got := said(3); len(got) != 1 || !strings.Contains(got[0], "at the moment of n3") {
+	if got := said(2); len(got) != 1 || !strings.Contains(got[0], "at the moment of n3") {
 		t.Errorf("of n3: %q", got)
 	}
-	if trouble := []string{m.Nodes[1].Trouble, m.Nodes[3].Trouble}; trouble[0] != "no log; no trace" || trouble[1] != "no timestamps in the log; no trace" {
-		t.Errorf("what is missing: %q", trouble)
+	if len(m.Nodes) != 3 || m.Nodes[2].Trouble != "no timestamps in the log; no trace" {
+		t.Errorf("the columns are %+v, want those of the three nodes with lines", m.Nodes)
 	}
 	wants(t, written(t, WriteHTML, r), `<a href="nodes/n1/db.log#L2" tabindex="-1">2</a>`, "D: process 9001 → n1: read → 100045 returns, ok", "long before", "this log tells no times", "The proof begins earlier, at 12.290 s",
 		`A: process 9001: write 100045 starts <span class="when">(at 12.290 s)`, "partition n1 n5 | n2 n3 n4 has taken effect")
@@ -94,9 +94,8 @@ func TestARunWithoutFilesHasItsProofAllTheSame(t *testing.T) {
 	r := withFiles(t, invalidRun(300), map[string]string{"n1": ""}, nil)
 	r.Logs["n2"], r.Logs["n3"] = filepath.Join(r.Dir, "none.log"), r.Dir
 	page := written(t, WriteHTML, r)
-	wants(t, page, "These 4 operations alone", "no such file", " file)")
-	r.Logs = nil
-	lacks(t, written(t, WriteHTML, r), "Excerpt of the logs")
+	wants(t, page, "These 4 operations alone")
+	lacks(t, page, "Logs at the time")
 }
 
 func TestOnlyFilesOfTheRunAreLinkedTo(t *testing.T) {
@@ -214,15 +213,6 @@ func TestABrokenPromiseOfRaftIsDrawnWithItsCauses(t *testing.T) {
 	want := []string{"n2 requests votes in term 2:1 false", "n1 enters term 2:1 false", "n1 votes for n2 in term 2:2 true", "n2 becomes leader of term 2, elected by n1:2 true"}
 	if !slices.Equal(got, want) {
 		t.Errorf("events %q, want %q", got, want)
-	}
-	if n := len(views[0].Picture.Arrows); n != 2 { // asked for a vote, and got it
-		t.Errorf("%d messages", n)
-	}
-	if got := elected(views[0].Events, []string{"n2 in term 1", "n2 in term 20"}); !slices.Equal(got, []string{"n2 in term 2 from 5.002 s"}) {
-		t.Errorf("by the traces %q led", got)
-	}
-	if got := elected(views[0].Events, []string{"n2 in term 2 from 5.100 s"}); len(got) > 0 {
-		t.Errorf("told twice: %q", got)
 	}
 	wants(t, written(t, WriteHTML, r), "Raft's invariant I3, leader elected by a quorum, is violated", "✗ becomes leader of term 2, elected by n1", `href="nodes/n1/trace.jsonl#L2">trace:2`,
 		"1 further example for this invariant<", "nor was it later", "leaders", "not checked in this run: I14 (snapshots)")

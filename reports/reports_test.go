@@ -87,7 +87,7 @@ func TestAValidPageSaysWhatWasTestedAndAccusesNobody(t *testing.T) {
 	if !slices.ContainsFunc(gathered(t, validRun(2000)).Incidents, func(m pictures.Incident) bool { return m.Text == "final reads" }) {
 		t.Error("the time axis does not show the final reads")
 	}
-	wants(t, page, "VALID: raftnode-register", "No violation found", "checker run --config", "6 planned, 6 took effect, 6 healed, 3 involving the leader",
+	wants(t, page, "VALID: raftnode-register", "No violation found", "checker run --config",
 		"1: partition leader n1", "leader, term 4", "paused: pause", "probes: 12 of 12 open pairs", "all healed", "p99")
 	lacks(t, page, "INVALID", "Why:", "Not checked", ">part of the proof</text>", "Next violation")
 }
@@ -208,7 +208,7 @@ func TestTheTextEndsWithTheVerdict(t *testing.T) {
 	complete := new(terminal)
 	complete.everything(run.masked())
 	text := complete.String()
-	wants(t, text, "active faults: pause n3 (from 12.1 s on)\n", "leaders: n3 in term 2; n4 in term 3 from 13.0 s\n")
+	wants(t, text, "active faults: pause n3 (from 12.1 s on)\n")
 	order := []int{
 		strings.Index(text, "✓ valid    "), strings.Index(text, "exits, liveness, faults"), strings.Index(text, "measured   "),
 		strings.Index(text, "✗ invalid  linearizability"), strings.Index(text, "\nINVALID  Non-linearizable read on n1"),

@@ -44,7 +44,7 @@ func (r *Run) summary(m *markdownText) {
 	if r.wall(0) != "" {
 		m.printf("\nTimes begin at %s.\n", codeSpan(r.zero().Format("2006-01-02 ")+r.wall(0)))
 	}
-	m.printf("\n%s\n\nReproduce:\n", r.faultsInWords())
+	m.printf("\n%s\n\nRerun:\n", r.faultsInWords())
 	m.code("sh", oneLine(r.Command))
 	m.code("text", r.Hint)
 	r.summarizeCheckers(m)
@@ -142,12 +142,12 @@ func (r *Run) suites() []testsuite {
 
 func (r *Run) message() []string {
 	lines := []string{sign(r.Verdict) + " " + strings.ToUpper(r.Verdict) + " " + r.Name, chatText(r.heading())}
-	for line := range strings.Lines(proofOf(r.Results)) {
+	for line := range strings.Lines(r.proofOf(r.Results)) {
 		lines = append(lines, chatText(line))
 	}
 	lines = append(lines, chatFields([]Field{{"Reason", r.explanation()}, {"Likely cause", r.furtherCause()}})...)
 	if r.Dir != "" || r.Command != "" { // a run that could not start has neither
-		lines = append(lines, "Report: "+whereIn(r.Job, r.reportFile()), "Reproduce: "+r.Command)
+		lines = append(lines, "Report: "+whereIn(r.Job, r.reportFile()), "Rerun: "+r.Command)
 	}
 	return lines
 }
@@ -161,7 +161,7 @@ func (s *testsuite) addResult(r *Run, result checkers.Result) {
 			text = text[:1]
 		}
 	}
-	if proof := proofOf([]checkers.Result{result}); proof != "" {
+	if proof := r.proofOf([]checkers.Result{result}); proof != "" {
 		text = append(text, proof)
 	}
 	if c := r.crashOf(&result); c != nil {

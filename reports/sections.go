@@ -2,18 +2,15 @@ package reports
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
-// prove adds the explanations of the violations: the first ones with diagrams and logs, the others as a list.
+// prove adds the explanations of the violations: the first ones with diagrams, and the others as a list.
 func (d *pageData) prove(files *nodeFiles) {
 	all := checkers.Conflicts(d.Results...)
 	for i, v := range all[:min(len(all), violationsDrawn)] {
@@ -22,14 +19,11 @@ func (d *pageData) prove(files *nodeFiles) {
 		}
 		view := viewViolation(v)
 		view.Number, view.First = i+1, i == 0 && !d.endsWithCrash()
-		if i < excerptsDrawn && len(v.Core) > 0 {
+		if view.First && len(v.Core) > 0 {
 			core := slices.SortedStableFunc(slices.Values(v.Core), byCall)
 			view.Excerpt = files.around(excerptScope{
-				from: core[0].Call, to: max(v.At, core[0].Call), group: core[0].Group, core: core, faults: d.Faults,
+				from: core[0].Call, to: max(v.At, core[0].Call), group: core[0].Group, core: core,
 			})
-		}
-		if view.First {
-			view.Messages = files.exchanged(v.Core)
 		}
 		d.Violations = append(d.Violations, view)
 	}
@@ -42,13 +36,8 @@ func (d *pageData) prove(files *nodeFiles) {
 			continue
 		}
 		for _, view := range files.invariantsOf(e.Report) {
-			var from, to time.Duration
-			from, to, view.Situation = files.situationOf(view.Group, view.Events)
-			first := len(d.Invariants) == 0
-			if (first || len(d.Invariants)+len(d.Violations) < excerptsDrawn) && view.Situation != nil {
-				view.Excerpt = files.around(excerptScope{
-					from: from, to: to, group: view.Group, events: view.Events, faults: d.Faults,
-				})
+			if from, to := spanOf(view.Events); len(d.Invariants) == 0 && from <= to {
+				view.Excerpt = files.around(excerptScope{from: from, to: to, group: view.Group, events: view.Events})
 			}
 			view.Number, view.First = len(d.Invariants)+1, len(d.Violations)+len(d.Invariants) == 0 && !d.endsWithCrash()
 			d.Invariants = append(d.Invariants, view)
@@ -79,47 +68,11 @@ func (d *pageData) ResultsThat(passed bool) []checkers.Result {
 	return results
 }
 
-// planned summarizes the plan on one line, without the keys that the run has not used.
-func planned(r *Run) string {
-	isUnused := map[string]bool{
-		"nemesis":     slices.ContainsFunc(r.Plan, func(f Field) bool { return f.Key == "schedule" && f.Value != "" }),
-		"concurrency": len(evidence.Attempts(r.History)) > 0, // A script has its own clients.
-		"cluster":     r.Virtual,
-	}
-	plan := lists.Filter(r.Plan, func(f Field) bool { return !isUnused[f.Key] })
-	var parts []string
-	for _, part := range []struct{ key, before, after string }{
-		{"workload", "", ""}, {"concurrency", "", " clients"}, {"time-limit", "", ""}, {"nemesis", "random faults ", ""},
-		{"schedule", "schedule ", ""}, {"cluster", "", " cluster"},
-	} {
-		at := slices.IndexFunc(plan, func(f Field) bool { return f.Key == part.key })
-		if at >= 0 && plan[at].Value != "" {
-			if plan[at].Value == "1" {
-				part.after = strings.TrimSuffix(part.after, "s")
-			}
-			parts = append(parts, part.before+short(plan[at].Value, 80)+part.after)
-		}
-	}
-	return strings.Join(parts, ", ")
-}
-
 // fact is a value below the headline, with a link or without.
 type fact struct{ Key, Value, Link string }
 
 // factsOf returns the facts below the headline.
-func factsOf(r *Run, operations int, d *pageData) []fact {
-	facts := lists.Map(fieldsOf(r, operations, d), func(f Field) fact { return fact{Key: f.Key, Value: f.Value} })
-	if r.Job.Commit != "" {
-		facts = append(facts, fact{Key: "commit", Value: r.Job.Commit})
-	}
-	if r.Job.Link != "" {
-		facts = append(facts, fact{"CI job", r.Job.Link, r.Job.Link})
-	}
-	return append(facts, pastFacts(r.Past)...)
-}
-
-// fieldsOf returns the facts of the run itself.
-func fieldsOf(r *Run, operations int, d *pageData) []Field {
+func factsOf(r *Run) []fact {
 	system := strings.TrimSpace(r.System + "  " + r.Release)
 	if len(r.Nodes) > 0 {
 		system += " on " + strings.Join(r.Nodes, " ")
@@ -127,42 +80,16 @@ func fieldsOf(r *Run, operations int, d *pageData) []Field {
 	if r.Virtual {
 		system += ", in virtual time"
 	}
-	facts := []Field{{"system", system}, {"seed", fmt.Sprint(r.Seed)}}
-	if plan := planned(r); plan != "" {
-		facts = append(facts, Field{"plan", plan})
+	facts := []fact{
+		{Key: "system", Value: system}, {Key: "seed", Value: fmt.Sprint(r.Seed)}, {Key: "Capsize", Value: r.Version},
 	}
-	if s := d.situation(); s != nil && s.To < 0 { // the history has no faults and no leaders of that time
-		facts = append(facts, Field{"time", r.moment(s.To) + ", before the clients began"})
-	} else if s != nil {
-		facts = append(facts, Field{"time", r.moment(s.To)})
+	if r.Job.Commit != "" {
+		facts = append(facts, fact{Key: "commit", Value: r.Job.Commit})
 	}
-	if operations > 0 {
-		facts = append(facts, Field{
-			"recorded",
-			plural(operations, "operation") + " in " + duration(time.Duration(d.Timeline.End-max(0, d.Timeline.Begin))),
-		})
+	if r.Job.Link != "" {
+		facts = append(facts, fact{"CI job", r.Job.Link, r.Job.Link})
 	}
-	if e := checkers.Find[*checkers.FaultsEvidence](r.Results...); e != nil {
-		facts = append(facts, Field{"faults", faultCounts(e)})
-	}
-	if e := checkers.Find[*checkers.LeadersEvidence](r.Results...); e != nil && r.Verdict == string(checkers.Valid) {
-		if len(e.Terms) > 0 && len(e.Conflicts) == 0 {
-			facts = append(facts, Field{"leaders", plural(len(e.Terms), "term") + " seen, none with two leaders"})
-		}
-	}
-	return append(facts, Field{"Capsize", r.Version})
-}
-
-// situation returns the faults and leaders at the time of the first violation.
-func (d *pageData) situation() *checkers.Situation {
-	switch {
-	case d.endsWithCrash():
-	case len(d.Violations) > 0:
-		return d.Violations[0].Situation
-	case len(d.Invariants) > 0:
-		return d.Invariants[0].Situation
-	}
-	return nil
+	return append(facts, pastFacts(r.Past)...)
 }
 
 // contents returns the headings of the page's sections, with their anchors.
@@ -182,7 +109,6 @@ func (d *pageData) contents() []Field {
 	unchecked := len(d.Unchecked) > 0
 	add(unchecked && !d.Decided(), "Not checked", "unchecked")
 	add(d.Timeline != nil, "Timeline", "timeline")
-	add(len(d.Groups) > 0, "Raft groups", "groups")
 	add(d.HasFurther(), "Further violations", "further")
 	add(true, "Checkers", "checkers")
 	add(unchecked && d.Decided(), "Not checked", "unchecked")
@@ -197,30 +123,4 @@ func (d *pageData) HasFurther() bool {
 	return slices.ContainsFunc(d.Violations, func(v violationView) bool { return !v.First }) ||
 		slices.ContainsFunc(d.Invariants, func(v invariantView) bool { return !v.First }) ||
 		slices.ContainsFunc(d.Broken, func(s sectionView) bool { return !s.First })
-}
-
-// Budgets describes the limits of the checkers.
-func (d *pageData) Budgets() string {
-	var parts []string
-	if d.Limits.Timeout > 0 {
-		parts = append(parts, plainDuration(d.Limits.Timeout))
-	}
-	if d.Limits.Memory > 0 {
-		parts = append(parts, fmt.Sprintf("%d MiB of memory", d.Limits.Memory>>20))
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	return "Limits of each checker: " + strings.Join(parts, " and ") + ". A checker that exceeds them returns unknown."
-}
-
-// methodsOf lists the methods by which keys were decided.
-func methodsOf(result checkers.Result) string {
-	var parts []string
-	if e, is := result.Evidence.(*checkers.LinearizabilityEvidence); is {
-		for _, method := range slices.Sorted(maps.Keys(e.Methods)) {
-			parts = append(parts, fmt.Sprintf("%s by %s", plural(e.Methods[method], "key"), method))
-		}
-	}
-	return strings.Join(parts, ", ")
 }

@@ -5,18 +5,14 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 )
 
-// sequence is a diagram of events: a vertical lane for each node, in order of time, and an arrow for each message that
-// the traces show.
+// sequence is a diagram of events: a vertical lane for each node, in order of time.
 type sequence struct {
 	Width, Height px
 	Lanes         []stroke
 	Labels        []label
 	Boxes         []box
-	Arrows        []outline
-	Ladder        *ladder
 }
 
 const (
@@ -71,14 +67,6 @@ func drawSequence(nodes []string, events []happening) *sequence {
 		s.Lanes = append(s.Lanes, stroke{"", x, sequenceHead - 8, x, y - 4})
 		s.Labels = append(s.Labels, textAt("lane-name", "middle", short(lane, 24), x, 14))
 	}
-	for i, from := range events {
-		for j, to := range events {
-			if class := arrowBetween(from, to); i < j && class != "" {
-				s.message(class, places[i], places[j])
-			}
-		}
-	}
-	s.Ladder = eventsLadder(events)
 	return s
 }
 
@@ -92,42 +80,4 @@ func latest(events []happening) []happening {
 		}
 		return h.Guilty || excess < 0
 	})
-}
-
-// message draws an arrow between two events.
-func (s *sequence) message(class string, from, to box) {
-	x1, x2 := from.X+from.W, to.X-2
-	if from.X > to.X {
-		x1, x2 = from.X, to.X+to.W+2
-	}
-	y1, y2 := from.Y+from.H/2, to.Y+to.H/2
-	s.Arrows = append(s.Arrows, arrowTo(class, "", x1, y1, (x1+x2)/2, (y1+y2)/2, x2, y2))
-}
-
-// arrowBetween returns the class of the arrow from an event to a later one; "" for none.
-func arrowBetween(from, to happening) string {
-	a, b := from.Event, to.Event
-	switch {
-	case from.Node == to.Node:
-	case a.Kind == invariants.PreVoteSend && b.Kind == invariants.Leader && a.Term == b.Term && a.To == b.Node:
-		return "against"
-	case informs(a, b):
-		return "before"
-	}
-	return ""
-}
-
-// informs reports whether a message about one event must have led to the other.
-func informs(a, b invariants.Event) bool {
-	switch {
-	case a.Kind == invariants.Campaign && b.Kind == invariants.VoteSend:
-		return a.Term == b.Term && b.To == a.Node
-	case a.Kind == invariants.VoteSend && b.Kind == invariants.Leader:
-		return a.Granted && a.Term == b.Term && a.To == b.Node && slices.Contains(b.Voters, a.Node)
-	case a.Kind == invariants.Append && b.Kind == invariants.Append:
-		return a.Index == b.Index && a.Hash == b.Hash && a.Hash != 0
-	case a.Kind == invariants.AckSend && b.Kind == invariants.Commit:
-		return a.To == b.Node && a.Index >= b.Index
-	}
-	return false
 }

@@ -32,8 +32,8 @@ func TestTheSharedEventsChooseTheCauseAndTheStory(t *testing.T) {
 		{Node: "n1", At: time.Second, Line: "<b>log is short</b> password=hunter22", LoggedBy: "n1", Failed: all, Passed: few},
 	}
 	text := written(t, plainText, r)
-	wants(t, text, "a node installed a snapshot: 42 of 42 failed tests, 6 of 106 others", `n2 logs "restoring 92"`,
-		`likely: n2 logged "snapshot installed" at 0.100 s`, "how a follower", `n1 logs "<b>log is short`)
+	wants(t, text, "a node installed a snapshot: 42 of 42 failed tests, 6 of 106 others",
+		`likely: n2 logged "snapshot installed" at 0.100 s`, "how a follower", "<b>log is short")
 	if strings.Count(text, `n2 logs "snapshot installed"`) != 1 {
 		t.Errorf("the story does not have the event once:\n%s", text)
 	}

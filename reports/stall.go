@@ -58,35 +58,6 @@ func (f *nodeFiles) recordedPart(s stall) stall {
 	return s
 }
 
-// stallTables returns the messages and the log lines of a stall, counted by kind.
-func (f *nodeFiles) stallTables(s stall) (tables []checkers.Table) {
-	const maxRows = 24
-	messages := checkers.Table{
-		Title:   "Messages during the stall",
-		Text:    f.recordedPart(s).String() + ", as " + peerlog.File + " has them. A dash means that none was recorded.",
-		Columns: []string{"from → to", "kind", "sent", "received", "the last one"},
-	}
-	countOf := func(n int) string { return cmp.Or(strings.TrimPrefix(grouped(n), "0"), "–") }
-	for _, link := range f.linksIn(s) {
-		for _, k := range link.kinds {
-			messages.Rows = append(messages.Rows, []string{
-				link.from + " → " + link.to, k.name, countOf(k.sent), countOf(k.received), safeLine(k.last, lineText),
-			})
-		}
-	}
-	lines := checkers.Table{
-		Title:   "Log lines during the stall",
-		Text:    s.String() + ". Lines that differ only in their numbers count as one kind.",
-		Columns: []string{"node", "during the stall", "at other times", "the last one"},
-	}
-	for _, r := range f.repetitionsIn(s) {
-		lines.Rows = append(lines.Rows, []string{r.node, grouped(r.count), grouped(r.elsewhere), quoteOf(r.last)})
-	}
-	truncate(&messages, maxRows, peerlog.File)
-	truncate(&lines, maxRows, "the logs")
-	return lists.Filter([]checkers.Table{messages, lines}, func(t checkers.Table) bool { return len(t.Rows) > 0 })
-}
-
 // link has the messages from one node to another.
 type link struct {
 	from, to string
@@ -95,7 +66,7 @@ type link struct {
 }
 
 type messageKind struct {
-	name, last     string
+	name           string
 	sent, received int
 }
 
@@ -150,7 +121,6 @@ func (l *link) add(m peerlog.Message) {
 		l.kinds = append(l.kinds, &messageKind{name: name})
 	}
 	l.count++
-	l.kinds[at].last = m.Text
 	if m.IsReceived {
 		l.kinds[at].received++
 	} else {

@@ -199,7 +199,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 		},
 		"a vote for an older log": {
 			committed + "300 isolate n1; 900 leads n2 2; 890 gone n3 1" + missedByN2, evidence.OutdatedLeader,
-			"the leader of term 2 without the write", "n1 is cut off. n2 is seen as the leader of term 2 without the write",
+			"the leader of term 2 without the write", "n1 is cut off. It was last seen as the leader. n2 is seen as the leader of term 2 without",
 		},
 		"a voter follows the old leader": {
 			"50 isolate n1; 90 leads n2 2; " + committed + "300 isolate n1; 900 leads n2 3" + missedByN2, evidence.OldLeaderAccepted,
@@ -288,8 +288,32 @@ func TestWithoutTheFilesACauseClaimsOnlyWhatTheLinksShow(t *testing.T) {
 		if c.Mechanism != want || strings.HasPrefix(c.Certainty, "possible") != (want != "") || strings.Contains(c.Text, "stored") {
 			t.Errorf("%s: %+v", statements, c)
 		}
-		lacks(t, written(t, WriteHTML, r), `class="copy`)
+		page := written(t, WriteHTML, r)
+		lacks(t, page, `class="copy`)
+		if strings.Contains(page, "Likely cause") != (want != "") {
+			t.Errorf("%s: the page has a cause: %t", statements, want == "")
+		}
 	}
+}
+
+func TestFilesThatAreSeenOnlyInPartDateNoCopy(t *testing.T) {
+	for _, isPartial := range []bool{false, true} {
+		r := execute(t, "200 acknowledges n1 1 220; 400 stored n1,n2,n3 1; 500 kill n2 600"+missedByN2)
+		node := r.Keys.Nodes["n2"]
+		node.Partial = isPartial
+		r.Keys.Nodes["n2"] = node
+		if text := written(t, plainText, r); strings.Contains(text, "stored") == isPartial {
+			t.Errorf("the files are seen in part: %t\n%s", isPartial, text)
+		}
+	}
+}
+
+func TestAStoryHasTheLastSnapshotThatItsNodeHasInstalled(t *testing.T) {
+	r := execute(t, "100 installed n2; 300 installed n2; 400 taken n2; 500 sent n2; 600 clock n2 700; 800 pause n2 900; "+
+		"1000 transfer n2; 1100 kill n2 1200; 9000 exits n2 fatal: boom")
+	text := written(t, plainText, r)
+	wants(t, text, `0.300 s   n2 logs "snapshot installed"`)
+	lacks(t, text, "0.100 s")
 }
 
 func TestAWriteThatIsReturnedAgainWasNotLost(t *testing.T) {

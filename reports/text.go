@@ -86,7 +86,7 @@ func (t *terminal) cause(r *Run) {
 		t.block(crash.shortened().text())
 	} else if len(steps) > 0 { // the story has the faults and the leaders
 		before := t.Len()
-		t.operations(r.provingResults())
+		t.operations(r.provingResults(), r.Timing)
 		if t.Len() > before {
 			t.line("")
 		}

@@ -49,8 +49,6 @@ func TestOnlyTheFaultsDuringTheWrongAnswerAreActive(t *testing.T) {
 	if len(s.Faults) != 1 || len(s.Healed) != 1 || !strings.HasPrefix(s.Faults[0], "pause") {
 		t.Errorf("got %+v, want an active pause and a healed partition", s)
 	}
-	wants(t, notationOf(s), "x | y means")
-	lacks(t, notationOf(s), "-/->")
 }
 
 func TestAPageNamesTheChangedLinesInItsEvidence(t *testing.T) {

@@ -29,7 +29,6 @@ type timeAxis struct {
 	Script     packedScene
 	Tables     []tableView
 	Violations []incident
-	groups     []groupView // empty: the system has one
 
 	// What has no place on the axis.
 	Unmatched      int // operations of proofs that the history does not have
@@ -86,16 +85,20 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timeA
 	groups := groupsOf(r, failed)
 	title, shown, history := "", "", r.History // of the lanes of the nodes
 	if len(groups) > 0 && len(groups[0].tenures) > 0 {
-		title = "Nodes, and the leader of each Raft group"
+		lanes := ", and the leader of each Raft group"
+		if len(groups) > groupsDrawn {
+			lanes = fmt.Sprintf(", and the leaders of %d of %s", groupsDrawn, plural(len(groups), "Raft group"))
+		}
+		title = "Nodes" + lanes
 		if histories.GroupName(groups[0].name) == histories.GroupName(failed) {
 			shown, history = groups[0].name, groupHistory(groups[0].name, r.History)
-			title = safeLine("Nodes"+ofGroup(shown)+", and the leader of each Raft group", 100)
+			title = safeLine("Nodes"+ofGroup(shown)+lanes, 100)
 		}
 	}
 	stays := staysOf(history, r.end(), faults, r.Faults, claims[shown])
 	signs, timelessErrors := signsOf(r)
 	incidents, timeless := incidentsOf(r, claims)
-	t := &timeAxis{Violations: incidents, Timeless: timeless, TimelessErrors: timelessErrors, groups: groups}
+	t := &timeAxis{Violations: incidents, Timeless: timeless, TimelessErrors: timelessErrors}
 	begin, end := axisOf(r.History, operations, incidents)
 	t.Timeline = &pictures.Timeline{
 		Title:    safeLine(fmt.Sprintf("%s: %s, seed %d", strings.ToUpper(r.Verdict), cmp.Or(r.System, r.Name), r.Seed), 200),
@@ -118,7 +121,7 @@ func gather(r *Run, operations []histories.Operation, faults []faultView) *timeA
 			})
 		}
 	}
-	t.Tables = tablesOf(t, operations, faults, stays, signs)
+	t.Tables = tablesOf(t, stays, signs)
 	return t
 }
 

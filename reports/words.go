@@ -74,14 +74,6 @@ func took(op histories.Operation) string {
 	return duration(op.Return - op.Call)
 }
 
-// plainDuration writes a round duration: 250 ms, 2 s.
-func plainDuration(d time.Duration) string {
-	if d%time.Second == 0 {
-		return fmt.Sprintf("%d s", d/time.Second)
-	}
-	return fmt.Sprintf("%d ms", d/time.Millisecond)
-}
-
 // Nearly every writer uses these, so they have short names.
 var (
 	capitalized = words.Capitalized

@@ -147,6 +147,5 @@ func redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
 	report.System = plan.System
 	report.Seed = plan.Seed
 	report.Plan = publish.PlanFields(plan)
-	report.Limits = checkLimits(dir)
 	return judgement, report, publish.Run(run, report, plan.Digest(plan.System))
 }

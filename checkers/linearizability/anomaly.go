@@ -22,7 +22,7 @@ func (c *Checker) nameAnomaly(found *checkers.Violation, prefix illegalPrefix) {
 			found.Anomaly = checkers.StaleRead
 		}
 	case d.method == ByOrder && d.core != nil:
-		found.Anomaly = c.Object.anomalyOf(d.why, lastStarted(core))
+		found.Anomaly = c.Object.anomalyOf(d.why, core)
 	case c.Object == Mutex && d.method == ByValues:
 		if lastStarted(core).F == "acquire" && len(core) > 1 {
 			found.Anomaly = checkers.LockOverlap
@@ -50,7 +50,8 @@ func countWrites(operations []histories.Operation, value histories.Value) (count
 }
 
 // anomalyOf names the reason why the last operation on a list, a set, a counter or a queue is impossible.
-func (o Object) anomalyOf(why ordered.Reason, last histories.Operation) checkers.Anomaly {
+func (o Object) anomalyOf(why ordered.Reason, core []histories.Operation) checkers.Anomaly {
+	last := lastStarted(core)
 	switch {
 	case why == ordered.Phantom:
 		return checkers.UnwrittenValue
@@ -62,7 +63,9 @@ func (o Object) anomalyOf(why ordered.Reason, last histories.Operation) checkers
 		return checkers.RepeatedDequeue
 	case why == ordered.Duplicate:
 		return checkers.AppliedTwice
-	case why == ordered.Missing:
+	case o == Set && why == ordered.Order && len(core) == 2: // The read has ended before the addition began.
+		return checkers.UnwrittenValue
+	case o == Set, why == ordered.Missing: // A set has no order, so its reads can only differ in what they lack.
 		return checkers.MissingElement
 	}
 	return checkers.WrongOrder

@@ -15,7 +15,7 @@ func TestANodeThatStallsAfterItsRestartIsNoFailureOfTheHarness(t *testing.T) {
 		flags, says string
 		status      int
 	}{
-		"for ever":         {"--node-env=STALL=9999 --ready-limit=15s --recovery-limit=3s", "n1 answered only with errors for 3s", 1},
+		"for ever":         {"--node-env=STALL=9999 --ready-limit=15s --recovery-limit=3s", "n1 served no operation within 3s", 1},
 		"within the limit": {"--node-env=STALL=3 --ready-limit=60s", "no fault is active; final reads", 0},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/causes"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/story"
@@ -215,6 +216,7 @@ func (r *reading) story(failure story.Failure) {
 	}
 	if failure.Node != "" && strings.Contains(failure.Title, failure.Node) {
 		r.restarts(failure, steps)
+		r.installations(failure, steps)
 	}
 }
 
@@ -247,11 +249,19 @@ func (r *reading) panel(step story.Step) {
 		if r.view.isFresh && r.facts.campaigns(n.Name, step.At) {
 			r.expect(n.Role != "follower", "candidate in a panel", text)
 		}
+		isLaterPoll := func(e histories.Event) bool { return e.Node == n.Name && isPoll(&e) && e.Time > step.At }
 		switch n.Role {
 		case "leader":
 			r.expect(r.facts.wasElected(n.Name, n.Term, beforeRun, step.At), "role in a panel", text)
+			isLaterFault := func(e histories.Event) bool { // which may be why the poll fails
+				return e.Fault != nil && slices.Contains(e.Fault.Nodes, n.Name) && step.At <= e.Time && e.Time <= step.At+reaction
+			}
+			isRecorded := slices.ContainsFunc(r.run.History, isLaterPoll) && !slices.ContainsFunc(r.run.History, isLaterFault)
+			if r.view.hasHangingPolls && isRecorded {
+				leads := r.facts.leads(n.Name, n.Term, step.At) || r.facts.leads(n.Name, n.Term, step.At-pollInterval)
+				r.expect(leads, "role during a poll", text)
+			}
 		case "follower", "not leading":
-			isLaterPoll := func(e histories.Event) bool { return e.Node == n.Name && isPoll(&e) && e.Time > step.At }
 			if r.view.isFresh && slices.ContainsFunc(r.facts.history, isLaterPoll) { // The polls end before the run does.
 				isLeader := r.facts.wasElected(n.Name, 0, step.At-reaction, step.At-pollInterval)
 				r.expect(!isLeader || !r.facts.commitsAsLeader(n.Name, step.At), "role in a panel", text)
@@ -281,6 +291,21 @@ func (r *reading) restarts(failure story.Failure, steps []story.Step) {
 			return hasTime && restartWords.MatchString(s.Text) && strings.Contains(s.Text, failure.Node)
 		})
 		r.expect(isTold, "omitted restart", fmt.Sprintf("%s: no restart at %s", failure.Title, checkers.Clock(e.Time)))
+	}
+}
+
+// installations checks that a story mentions a snapshot if the node in its title has installed one, and has logged that.
+func (r *reading) installations(failure story.Failure, steps []story.Step) {
+	isLogged := func(e *histories.Event) bool {
+		return e.Node == failure.Node && e.Error != "" && e.Time < failure.At-reaction &&
+			r.facts.has(e.Node, invariants.SnapInstall, e.Since-reaction, e.Time+reaction)
+	}
+	logged := evidence.Observations(r.run.History, evidence.SnapshotEvent, string(loglines.Installs))
+	if r.view.isFresh && slices.ContainsFunc(logged, isLogged) {
+		isTold := func(s story.Step) bool {
+			return strings.Contains(s.Text, failure.Node+" logs") || strings.Contains(s.Text, failure.Node+" logged")
+		}
+		r.expect(slices.ContainsFunc(steps, isTold), "omitted snapshot", failure.Title)
 	}
 }
 

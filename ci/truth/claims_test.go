@@ -141,6 +141,14 @@ var claims = []claim{
 		beganEarlier := lists.All(f.cutsIn(s.from-2*rounding, s.from), isCutOff)
 		return f.hasProbedLinks(s.to) || stayedCut && !(isExact && beganEarlier)
 	}),
+	form("leader that is cut off", `NODE, last seen as the leader, is cut off from a majority`, wasCutOffLeader),
+	form("leader that is cut off", `NODE is cut off\. It was last seen as the leader`, wasCutOffLeader),
+	// Several faults of one name can overlap, so the sentence must say which one it means.
+	form("fault that changes", `The fault partition (?:\(.*?\) )?is being (?:healed|injected)`, func(f *facts, s said) bool {
+		return slices.ContainsFunc(f.history, func(e histories.Event) bool {
+			return e.Fault != nil && e.Time <= s.to+reaction && strings.Contains(s.words, "("+e.Fault.Detail+")")
+		})
+	}),
 	form("end of a process", `A crash ends (?:n\d+(?:, | and ))*NODE\.`, wasRunning),
 	form("end of a process", `A crash ends NODE(?:,| and) `, wasRunning),
 	form("end of a process", `NODE was stopped by a fault WHEN`, wasRunning),
@@ -235,6 +243,22 @@ func (f *facts) sent(s said, kind string, margin time.Duration) int {
 }
 
 func hadBeenElected(f *facts, s said) bool { return f.wasElected(s.node, s.term, beforeRun, s.to) }
+
+// wasCutOffLeader reports whether a node had been elected, and exchanged messages with at most half of the nodes.
+func wasCutOffLeader(f *facts, s said) bool {
+	isInMinority := func(cut []string) bool {
+		reached := lists.Filter(f.nodes, func(other string) bool {
+			return !slices.Contains(cut, s.node+">"+other) && !slices.Contains(cut, other+">"+s.node)
+		})
+		return 2*len(reached) <= len(f.nodes) || f.hasChangedMembers(s.to)
+	}
+	return hadBeenElected(f, s) && (f.hasProbedLinks(s.to) || slices.ContainsFunc(f.cutsIn(s.to, s.to), isInMinority))
+}
+
+// hasChangedMembers reports whether a node had applied a change of the members since the clients began.
+func (f *facts) hasChangedMembers(until time.Duration) bool {
+	return slices.ContainsFunc(f.nodes, func(node string) bool { return f.has(node, invariants.ConfApply, 0, until) })
+}
 
 func leadsThen(f *facts, s said) bool { return f.leads(s.node, s.term, s.to) }
 

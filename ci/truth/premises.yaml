@@ -11,6 +11,15 @@
 - check: internal/run/timeline.CutWhen
   shows: The last change of the links was verified at that time. It may have begun earlier.
   phrases: [At least since]
+- check: internal/run/story.strandedLeaders
+  shows: The last status of the node was leader, and the cut links keep it from every majority of the voters.
+  phrases: [is cut off, was last seen as the leader, last seen as the leader, is cut off from a majority]
+- check: reports.landmarksOf
+  shows: The history has the event that verified the effect or the healing of the fault.
+  phrases: [has taken effect, has been healed]
+- check: reports.clusterEntries
+  shows: The exit is the finding of the title.
+  phrases: ["has exited, with the output that is shown above"]
 - check: internal/run/timeline.UnsureWhen
   shows: The history has the injection of the fault, and not yet its end.
   phrases: [The fault, is active, is being healed, is being injected, at most]
@@ -48,8 +57,7 @@
     as the leader, "possible: concluded from polls of the nodes' status"]
 - check: internal/checkers/consensus.judge
   shows: Two nodes have claimed the same term in a trace, a log line or a status that reads role and term at once.
-  phrases: [Two leaders in term %d, proven by the nodes' own reports, "%s were leaders of the same term %d", has led,
-    by now]
+  phrases: [Two leaders in term %d, proven by the nodes' own reports, "%s were leaders of the same term %d"]
 
 # Faults, restarts and members
 - check: internal/run/timeline.BeginningOf
@@ -180,8 +188,8 @@
   phrases: [the revisions show that the older value was written again, proven by the answers,
     a request was executed twice]
 - check: checkers.SituationOf
-  shows: The fault had taken effect, and was not healed or was healed by then.
-  phrases: [active faults, healed before]
+  shows: The fault had taken effect, and was not healed by then.
+  phrases: [active faults]
 - check: internal/run/causes.wrongResult
   shows: The traces are complete and correct, or the proof has one leader and no fault. It is worded as a guess.
   phrases: [the bug may be outside of elections and replication,
@@ -197,8 +205,7 @@
   phrases: ["Raft's invariant %s, %s, is violated: %s", "likely: a correct node logs no such line",
     proven by the script's observations, its log has, had exited by, "likely: the first exit that no fault explains",
     proven by the nodes' traces, proven by the nodes' status, Diverged state,
-    "proven by the nodes' states; it is unknown since when", the nodes have diverged in,
-    "has exited, although no fault explains it", not reported]
+    "proven by the nodes' states; it is unknown since when", the nodes have diverged in]
 - check: internal/run/causes.inApplication
   shows: The history has an observation of the state machine that precedes every wrong answer.
   phrases: ["proven: no other node can have had the change",
@@ -222,19 +229,11 @@
     "%s answered %s after %s, but did not receive operations for that long",
     "%s did not serve, but received operations for only %s", "%s served only %s after %s; the limit is %s",
     the last heal, the start of the final reads, "%s served no operation within %s of",
-    "%s answered only with errors for %s after", "%s served no final read within %s",
-    "%s answered the final reads only with errors for %s", "(the last error that %s returned: %.120q)",
-    recovery of some nodes is unknown, every node answered within %s of %s, has not served its final reads,
-    has served no new operation since]
+    "%s served no final read within %s", "(the last error that %s returned: %.120q)",
+    recovery of some nodes is unknown, every node answered within %s of %s]
 - check: internal/checkers/service.fail
   shows: The faults left a quorum alone, each of its nodes was asked, and nothing succeeded within the limit.
-  phrases: [No %s succeeds at %s from %s to %s, No service from a quorum, has served no]
-- check: internal/run/causes.lastSuccesses
-  shows: It is the last success of its kind on these nodes.
-  phrases: [By then the last success there of each kind of operation was]
-- check: internal/run/causes.commonError
-  shows: The operations that ended on these nodes have no other error more often.
-  phrases: [Their most frequent error in that time was]
+  phrases: [No %s succeeds at %s from %s to %s, No service from a quorum]
 - check: internal/run/causes.unmetWithoutNode
   shows: A check has recorded that no write succeeded while it had taken that node away.
   phrases: ["possible: the cluster had accepted a write with", had taken, "away from the healed cluster, and",

@@ -22,7 +22,7 @@ const sourceRoot = "../.."
 var wordingFiles = []string{
 	"internal/run/story/*.go", "internal/run/causes/*.go", "internal/run/timeline/*.go", "internal/run/verdict/title.go",
 	"internal/run/verdict/blame.go", "internal/findings/demands/catalog.go", "checkers/violations.go",
-	"internal/checkers/service/liveness.go", "reports/illustrate.go", "reports/finding.go",
+	"internal/checkers/service/liveness.go", "reports/illustrate.go", "reports/origin.go", "reports/finding.go",
 }
 
 // premise is an entry of premises.yaml.

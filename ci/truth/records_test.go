@@ -55,6 +55,12 @@ var (
 		`no dropped entry`,
 		// A sentence with several answers must say which one it means.
 		`was paused (?:during|at the time of) the earlier answer`,
+		// Polls miss the beginning and the end of a fault, and a leader whose status fails may still lead.
+		`the system sent \d+ packets over these links`, `(?:involving|on) the leader as last seen`,
+		// Some errors do not show that no request timed out, and two errors can be equally frequent.
+		`only with errors`, `most frequent error`,
+		// The faults of a script are not planned, and traces do not show which message has led to an event.
+		`\d+ planned, \d+ took effect`, `Arrows are messages`,
 	)
 	// unseenByHooks has the statements about a disk or a log, which the hooks in a library do not see.
 	unseenByHooks = anyOf(`persists its vote`, `persisted: term`, `log persisted up to`, `, snapshot at \d+`,
@@ -86,7 +92,30 @@ func (r *reading) page() {
 	r.withoutRecord(text)
 	r.traceOrder(text)
 	r.tables(text)
-	r.check(incompleteLeader, text, 0)
+	r.orderOfFaults(text)
+	for _, c := range append(diagramClaims, incompleteLeader) {
+		r.check(c, text, 0)
+	}
+}
+
+// diagramClaims are about the boxes in the diagram of a failure, whose titles begin with their times and their lanes.
+var diagramClaims = []claim{
+	form("restart in a diagram", `<title>UNTIL, nemesis: restart NODE<`, func(f *facts, s said) bool {
+		return f.has(s.node, invariants.Boot, s.to, s.to+reaction) || f.exits(s.node, s.to, s.to+reaction)
+	}),
+	form("leader in a diagram", `<title>UNTIL, NODE: is seen to lead(?: term TERM)?<`, hadBeenElected),
+	form("fault in a diagram", `<title>UNTIL, nemesis: [^<]* has taken effect<`, recordsFault(histories.TookEffect)),
+	form("fault in a diagram", `<title>UNTIL, nemesis: [^<]* has been healed<`, recordsFault(histories.Healed)),
+}
+
+// recordsFault returns the test of the claim that the fault in a sentence has reached a phase at its time.
+func recordsFault(phase histories.Phase) func(*facts, said) bool {
+	return func(f *facts, s said) bool {
+		return slices.ContainsFunc(f.history, func(e histories.Event) bool {
+			isThen := e.Fault != nil && e.Fault.Phase == phase && (e.Time-s.to).Abs() <= rounding
+			return isThen && strings.Contains(s.words, ": "+e.Fault.Title()+" ")
+		})
+	}
 }
 
 // incompleteLeader is a row in the table of the violations. That violation arises at an election or at a commit of a
@@ -128,13 +157,6 @@ func (r *reading) citedFiles(citation string) {
 
 // counts has the claims in the summaries of the checkers.
 var counts = []claim{
-	form("faults on the leader", `COUNT on the leader(?:[;,)]|$)`, func(f *facts, s said) bool {
-		return s.count == f.countFaults(func(e histories.FaultEvent, node string) bool { return f.leads(node, 0, e.Time) })
-	}),
-	form("faults on the leader", `COUNT (?:on|involving) the leader as last seen`, func(f *facts, s said) bool {
-		hadLed := func(e histories.FaultEvent, node string) bool { return f.wasElected(node, 0, beforeRun, e.Time) }
-		return s.count <= f.countFaults(hadLed)
-	}),
 	form("faults without effect", `not started before the end: COUNT`, func(f *facts, s said) bool {
 		return s.count <= f.countWithout(histories.Inject)
 	}),
@@ -143,14 +165,6 @@ var counts = []claim{
 			return step.First(histories.Missed).Happened()
 		}))
 	}),
-}
-
-// countFaults counts the faults that were injected into a node for which a condition holds.
-func (f *facts) countFaults(holds func(injection histories.FaultEvent, node string) bool) int {
-	return len(lists.Filter(f.faults, func(step histories.FaultInterval) bool {
-		e := step.First(histories.Inject)
-		return e.Happened() && slices.ContainsFunc(e.Fault.Nodes, func(node string) bool { return holds(e, node) })
-	}))
 }
 
 // countWithout counts the faults that have never reached a phase.

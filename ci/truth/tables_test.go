@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 )
 
@@ -37,16 +36,11 @@ func (r *reading) tables(page string) {
 			case len(row) != len(rows[0]):
 			case headings == "time|node|status":
 				r.stoppedNode(timeIn(row[0]), row[1], row[2])
-			case strings.HasPrefix(headings, "#|fault|took effect|") && strings.HasSuffix(headings, " after"):
-				r.recoveryTime(rows[0][3], row[2], row[3])
-				r.recoveryTime(rows[0][5], row[4], row[5])
 			case strings.HasSuffix(headings, "received|from → to|message|count"):
 				r.message(strings.HasPrefix(headings, "last sent"), row)
 			case strings.HasPrefix(headings, "#|fault|target|"):
-				isHealed := row[7] != "–"
-				r.expect(!isHealed || !strings.Contains(row[9], "not healed"), "healing of a fault", row[9])
-			case strings.HasPrefix(headings, "node|") && strings.HasSuffix(headings, "succeeded after"):
-				r.service(rows[0][1], row[0], timeIn(row[1]))
+				isHealed := row[6] != "–"
+				r.expect(!isHealed || !strings.Contains(row[7], "not healed"), "healing of a fault", row[7])
 			}
 		}
 	}
@@ -60,9 +54,6 @@ func timeIn(cell string) time.Duration {
 	}
 	return d
 }
-
-// errorOf returns how far a duration on a page may be from the true one, because it has only three digits.
-func errorOf(d time.Duration) time.Duration { return rounding + d/100 }
 
 // stoppedNode checks that each fault in the status of a silent node had taken effect on it, and was not yet healed.
 func (r *reading) stoppedNode(at time.Duration, node, status string) {
@@ -110,46 +101,21 @@ func (r *reading) message(hasLastTimes bool, row []string) {
 	r.expect(holds, "times of a message", strings.Join(row, " "))
 }
 
-// recoveryTime checks the time from a step of a fault to a success. A cluster has recovered as soon as a leader commits
-// a new entry, whoever has sent it.
-func (r *reading) recoveryTime(heading, stepCell, afterCell string) {
-	from, after := timeIn(stepCell), timeIn(afterCell)
-	if from < 0 || after < 0 {
-		return
-	}
-	holds := slices.ContainsFunc(r.facts.history, func(e histories.Event) bool {
-		return e.Process >= 0 && e.Type == histories.OK && (e.Time-from-after).Abs() <= errorOf(after)
-	})
-	if strings.Contains(heading, "recovered") {
-		holds = holds && !r.facts.commitsNewEntry(from, from+after-reaction)
-	}
-	r.expect(holds, "time of a recovery", stepCell+": "+heading+" "+afterCell)
-}
+var faultStep = regexp.MustCompile(`<li class="fault">(\S+) [^<]*has (taken effect|been healed)`)
 
-// commitsNewEntry reports whether a leader has both appended and committed an entry within a period.
-func (f *facts) commitsNewEntry(from, to time.Duration) bool {
-	return slices.ContainsFunc(f.nodes, func(node string) bool {
-		appends := f.find(node, invariants.Append, from, to)
-		return len(appends) > 0 && slices.ContainsFunc(f.find(node, invariants.Commit, from, to), func(e traced) bool {
-			return e.Role == "leader" && e.Index >= appends[0].Index
-		})
-	})
-}
-
-// service checks a node's first success after the last heal. A node has redirected a client only if it named a leader.
-func (r *reading) service(heading, node string, after time.Duration) {
-	found := checkers.Find[*checkers.LivenessEvidence](r.run.Results...)
-	if found == nil || after < 0 {
-		return
+// orderOfFaults checks that the steps of the faults beside the logs have the order of the history.
+func (r *reading) orderOfFaults(page string) {
+	phases := map[string]histories.Phase{"taken effect": histories.TookEffect, "been healed": histories.Healed}
+	for table := range strings.SplitSeq(page, "<table") {
+		later := r.facts.history
+		for _, step := range faultStep.FindAllStringSubmatch(table, -1) {
+			at := slices.IndexFunc(later, func(e histories.Event) bool {
+				return e.Fault != nil && e.Fault.Title() == step[1] && e.Fault.Phase == phases[step[2]]
+			})
+			r.expect(at >= 0, "order of faults", step[0])
+			later = later[at+1:]
+		}
 	}
-	isOwn := func(a histories.Attempt) bool {
-		return a.Node == node && (!strings.Contains(heading, "redirected") || strings.Contains(a.Error, "which is"))
-	}
-	holds := slices.ContainsFunc(r.facts.history, func(e histories.Event) bool {
-		isInTime := (e.Time - found.HealedAt - after).Abs() <= errorOf(after)
-		return isInTime && e.Type == histories.OK && (e.Node == node || slices.ContainsFunc(e.EarlierAttempts(), isOwn))
-	})
-	r.expect(holds, "service in a table", node+": "+heading+" "+after.String())
 }
 
 var keyCount = regexp.MustCompile(`\d+ operations? on (\d+) keys? (?:is|are) linearizable`)

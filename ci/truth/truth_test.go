@@ -1,7 +1,7 @@
 // Package truth compares what reports say with what has happened. In virtual time the traces and the messages of the
 // nodes show that exactly. The tests hide them from the report, read its sentences as a person would, and check each
 // claim against the hidden files. They do that again with the traces visible, with slow, stale and terse statuses,
-// and with partitions that change slowly or flap.
+// with polls that hang, and with partitions that change slowly or flap.
 //
 // When somebody finds a false statement, add its form to claims until a test here fails, and only then mend it.
 package truth
@@ -124,9 +124,10 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 	for _, kind := range []string{
 		"leader of a term", "restart", "written snapshot", "order of equal times", "links in a panel", "open links",
 		"fault of a disk", "silence of a node", "readers in a proof", "end of a process", "service of a node",
-		"situation of a script", "candidate in a panel", "pause of a process", "faults on the leader", "cited file",
-		"claim without a record", "cause of a silence", "time of a recovery", "service in a table", "count of keys",
-		"beginning of a cut",
+		"situation of a script", "candidate in a panel", "pause of a process", "cited file",
+		"claim without a record", "cause of a silence", "count of keys",
+		"beginning of a cut", "leader that is cut off", "fault that changes", "role during a poll", "omitted snapshot",
+		"restart in a diagram", "leader in a diagram", "fault in a diagram", "order of faults",
 	} {
 		if a.checked[kind] == 0 {
 			t.Errorf("no statement about %q was checked, so its form in claims is outdated", kind)

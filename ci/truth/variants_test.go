@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
-	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/run/verdict"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -26,8 +25,7 @@ func (a *audit) addVariants(ctx context.Context, valid *reports.Run) error {
 	variants := []*reports.Run{
 		judged(ctx, valid, withoutLeader(valid), liveness), judged(ctx, valid, withDeadNode(valid), liveness),
 		judged(ctx, valid, withRefusingNode(valid), liveness), judged(ctx, valid, withFailedKey(valid), register),
-		judged(ctx, valid, withIdleClients(valid), new(statistics.Availability)),
-		judged(ctx, valid, withMissedPolls(valid), liveness),
+		judged(ctx, valid, withMissedPolls(valid), liveness), judged(ctx, valid, withRepeatedHealing(valid), liveness),
 	}
 	for _, read := range chosenReads(valid.History) {
 		variants = append(variants, judged(ctx, valid, withMissedWrite(valid, read), register),
@@ -146,18 +144,24 @@ func withFailedKey(r *reports.Run) []histories.Event {
 	return withFinalRead(slices.Clone(r.History), "unwritten", r.Nodes[0], failure)
 }
 
-// withIdleClients omits the operations in the first half of a run but the very first, as if a check had sent them.
-func withIdleClients(r *reports.Run) []histories.Event {
-	omitted := make(map[int]bool)
-	for i, op := range histories.Operations(r.History) {
-		if i > 0 && op.Call < r.History[len(r.History)-1].Time/2 {
-			omitted[op.Invoked] = true
-			omitted[op.Returned] = true
+// withRepeatedHealing is like withoutLeader, but heals the last kill once more, as the nemesis does with a node that
+// hangs at its start. That starts no process.
+func withRepeatedHealing(r *reports.Run) []histories.Event {
+	repeated := *r
+	repeated.History = untilLastFault(r)
+	for _, e := range slices.Backward(repeated.History) {
+		if e.Fault == nil || e.Fault.Name != "kill" || e.Fault.Phase != histories.Heal {
+			continue
 		}
+		for _, phase := range []histories.Phase{histories.Heal, histories.Healed} {
+			last := repeated.History[len(repeated.History)-1]
+			e.Index, e.Time, e.Fault = last.Index+1, last.Time+10*rounding, new(*e.Fault)
+			e.Fault.Phase = phase
+			repeated.History = append(repeated.History, e)
+		}
+		break
 	}
-	return slices.DeleteFunc(slices.Clone(r.History), func(e histories.Event) bool {
-		return e.Process >= 0 && omitted[e.Index]
-	})
+	return withoutLeader(&repeated)
 }
 
 // withMissedPolls lets each node miss its polls from a moment before a crash on, as under a high load.

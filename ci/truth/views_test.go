@@ -24,6 +24,8 @@ type view struct {
 	hasExactLinks bool
 	// hidesCandidates is true if a status only says whether its node leads.
 	hidesCandidates bool
+	// hasHangingPolls is true if a leader that steps down first lets a poll time out.
+	hasHangingPolls bool
 	// records changes what a history has recorded of the run. It may be nil.
 	records func([]histories.Event) []histories.Event
 }
@@ -34,6 +36,7 @@ var views = []view{
 	{name: "slow statuses", hasExactLinks: true, records: slowly},
 	{name: "stale statuses", hasExactLinks: true, records: stalely},
 	{name: "terse statuses", isFresh: true, hasExactLinks: true, hidesCandidates: true, records: tersely},
+	{name: "hanging polls", hasExactLinks: true, hasHangingPolls: true, records: withHangingPolls},
 	{name: "slow partitions", records: withSlowPartitions},
 	{name: "flapping partitions", records: withFlappingPartitions},
 }
@@ -125,6 +128,27 @@ func tersely(history []histories.Event) []histories.Event {
 		}
 	}
 	return history
+}
+
+// withHangingPolls lets a leader that steps down answer no poll for a while.
+func withHangingPolls(history []histories.Event) (hung []histories.Event) {
+	const timeout = 900 * time.Millisecond
+	leads := make(map[string]bool)
+	until := make(map[string]time.Duration)
+	for _, e := range history {
+		if isPoll(&e) {
+			if leads[e.Node] && e.Status.Up && e.Status.Role != "leader" {
+				until[e.Node] = e.Time + timeout
+				failed := e
+				failed.Time, failed.Status = until[e.Node], new(histories.Status)
+				hung = append(hung, failed)
+			}
+			leads[e.Node] = e.Status.Role == "leader"
+			e.Time = max(e.Time, until[e.Node])
+		}
+		hung = append(hung, e)
+	}
+	return inOrder(hung)
 }
 
 // withSlowPartitions records each partition as a real network would. Its links change at an unknown time between the

@@ -14,6 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/follow"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -55,12 +56,11 @@ type Run struct {
 	Hint        string                 // how to go past the violation; it has several lines
 	HasKnown    bool                   // the run has met a known finding of its system file
 	Results     []checkers.Result
-	Limits      checkers.Limits // of the checkers
+	Timing      reading.Timing // what the times in the history are
 	History     []histories.Event
 	Faults      histories.FaultEffects // by name
 	Traces      map[string]string      // node to the path of its trace, below Dir; nodes without a trace are absent
 	Logs        map[string]string      // node to the path of its log, likewise
-	Messages    map[string]string      // node to the path of the record of its messages, likewise
 	Derived     bool                   // hooks in a Raft library have made the traces, and not the nodes
 	Keys        *follow.Record         // where the keys of a script were stored; may be nil
 }

@@ -46,7 +46,7 @@ func TestWhatARunCoveredIsMeasured(t *testing.T) {
 	if got.Verdict != checkers.Valid || !cmp.Equal(checkers.Find[*checkers.CoverageEvidence](got).Faults, want) {
 		t.Errorf("%+v: %s", got, cmp.Diff(want, checkers.Find[*checkers.CoverageEvidence](got).Faults))
 	}
-	if !strings.HasPrefix(got.Summary, "partition 2× (1 involving the leader as last seen, ") || !strings.Contains(got.Summary, "kill 1×") {
+	if !strings.HasPrefix(got.Summary, "partition 2× (5.0 s until") || !strings.Contains(got.Summary, "kill 1×") {
 		t.Errorf("summary %q", got.Summary)
 	}
 }

@@ -84,7 +84,7 @@ func (f *Faults) judge(e *checkers.FaultsEvidence, began int) checkers.Result {
 			began, f.Planned, e.Landed, e.Healed, strings.Join(e.Problems, "; "))
 	case early:
 		result.Summary = fmt.Sprintf("the run was stopped after %d of %d planned faults; each took effect and "+
-			"was healed, %s", began, f.Planned, e.OnLeaderText())
+			"was healed", began, f.Planned)
 	case len(e.Problems) > 0:
 		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("of %s, %d took effect, and %d of those healed: %s",
@@ -92,8 +92,7 @@ func (f *Faults) judge(e *checkers.FaultsEvidence, began int) checkers.Result {
 	case f.Planned == 0 && e.Landed == 0:
 		result.Summary = "no fault was planned"
 	default:
-		result.Summary = fmt.Sprintf("%s injected and healed, %s%s", words.Plural(e.Landed, "fault"), e.OnLeaderText(),
-			describeOmitted(e))
+		result.Summary = words.Plural(e.Landed, "fault") + " injected and healed" + describeOmitted(e)
 	}
 	return result
 }

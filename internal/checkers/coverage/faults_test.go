@@ -89,12 +89,12 @@ func TestFaults(t *testing.T) {
 			l.At(5, checktest.Says("n2", "leader", 3))
 			whole(l, 6, 2, "n1") // n1 leads an older term
 			whole(l, 10, 3, "n2")
-		}, checkers.Valid, "2 involving the leader", checkers.FaultsEvidence{Landed: 3, Healed: 3, OnLeader: 2}},
+		}, checkers.Valid, "3 faults injected and healed", checkers.FaultsEvidence{Landed: 3, Healed: 3, OnLeader: 2}},
 		"on a leader that is gone": {1, false, func(l *checktest.Timeline) {
 			l.At(0, checktest.Says("n1", "leader", 2))
 			l.At(0, histories.Event{Process: histories.Observer, Type: histories.Info, Node: "n1", Status: &histories.Status{}})
 			whole(l, 1, 1, "n1")
-		}, checkers.Valid, "0 involving the leader", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
+		}, checkers.Valid, "1 fault injected and healed", checkers.FaultsEvidence{Landed: 1, Healed: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var l checktest.Timeline

@@ -78,8 +78,8 @@ func TestAnUnknownLeaderIsNotCountedAsZero(t *testing.T) {
 			run.History = append([]histories.Event{status}, run.History...)
 		}
 		faults, coverage := (&Faults{Planned: 1}).Check(t.Context(), run), (&Coverage{}).Check(t.Context(), run)
-		if strings.Contains(faults.Summary, "0 involving the leader") != known || strings.Contains(faults.Summary, "unknown") == known ||
-			strings.Contains(coverage.Summary, "0 involving the leader") != known || strings.Contains(coverage.Summary, "unknown") == known {
+		if checkers.Find[*checkers.FaultsEvidence](faults).LeaderUnknown == known ||
+			checkers.Find[*checkers.CoverageEvidence](coverage).LeaderUnknown == known {
 			t.Errorf("the leader is known: %v; %q; %q", known, faults.Summary, coverage.Summary)
 		}
 	}

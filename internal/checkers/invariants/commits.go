@@ -2,6 +2,7 @@ package invariants
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 )
 
@@ -12,6 +13,7 @@ import (
 type claim struct {
 	index      uint64
 	source     eventRef
+	first      mark // It is the earliest of the similar commits for which the claim stands.
 	leadership *leadership
 	conf       *Conf
 	// alternative is the configuration that became active right after: a commit that a membership change
@@ -90,6 +92,7 @@ func (c *Checker) finishCommit(n *node, next *Conf) {
 	n.pending = claim{}
 	k.alternative = cmp.Or(next, k.alternative)
 	k.early = !k.known(n.name)
+	k.first = mark{k.index, k.source}
 	if c.options.OneClock {
 		c.finishClaim(k.leadership, &k)
 	}
@@ -153,13 +156,17 @@ func (c *Checker) finishClaim(r *leadership, k *claim) {
 	if !early && k.quorum(acknowledged) {
 		return
 	}
-	e := c.indexEvent(mark{k.index, k.source})
+	commit := mark{k.index, k.source}
+	if early { // All of the similar commits were early, and a reader looks for the cause before the first.
+		commit = k.first
+	}
+	e := c.indexEvent(commit)
 	e.Term, e.Role = r.term, "leader"
 	evidence := []Event{e}
 	if early {
 		c.violated(CommitRule, evidence,
 			"%s, leader of term %d, committed entry %d before it knew of a quorum of %v with the entry.",
-			leader, r.term, k.index, k.conf)
+			leader, r.term, commit.index, k.conf)
 		return
 	}
 	var silent []string
@@ -180,10 +187,14 @@ func (c *Checker) finishClaim(r *leadership, k *claim) {
 	if !k.self {
 		own = ", and which was not durable on the leader itself"
 	}
+	earlier := ""
+	if k.first.index < k.index { // Without one clock, an acknowledgement that came too late cannot be told from others.
+		earlier = fmt.Sprintf(" Its earlier commits, from entry %d on, may have been too early as well.", k.first.index)
+	}
 	c.violated(CommitRule, evidence,
 		"%s, leader of term %d, committed entry %d, which %v never acknowledged in that term%s: "+
-			"the others are not a quorum of %v.",
-		leader, r.term, k.index, silent, own, k.conf)
+			"the others are not a quorum of %v.%s",
+		leader, r.term, k.index, silent, own, k.conf, earlier)
 }
 
 // followsLeader checks that a leader had committed what a node regards as committed.

@@ -256,6 +256,21 @@ func TestDifferentStatesAfterTheSameLogAreExplained(t *testing.T) {
 	}
 }
 
+func TestAViolationDoesNotHideTheEarlierCommitsOfItsKind(t *testing.T) {
+	const first = "n1 commit i=1 role=leader t=1\n"
+	const second = "n1 append i=2 t=1 h=ab\nn1 persist uptoIdx=2 uptoTerm=1 t=1 vote=n1\nn1 commit i=2 role=leader t=1\n"
+	elected, _, _ := strings.Cut(succession, first)
+	for says, commits := range map[string]string{
+		"committed entry 2, which [n2 n3] never acknowledged": first + second,
+		"Its earlier commits, from entry 1 on, may":           first + second,
+		"committed entry 1 before it knew of a quorum":        "n1 progress t=1 peer=n3 match=0 next=1\n" + first + second,
+	} {
+		if got := explain(check(parse(t, elected+commits), Options{})); !strings.Contains(got, says) {
+			t.Errorf("%s\nlacks %q", got, says)
+		}
+	}
+}
+
 func TestALeaderWithoutAQuorumIsReportedWithTheMissingVotes(t *testing.T) {
 	for _, c := range []struct{ from, to, says string }{
 		{"n3 voteSend t=2 to=n2 granted candLast=1/1", "", "n2 became leader of term 2 with the votes of n2 and n3, but n3 never sent its vote"},

@@ -19,8 +19,8 @@ func TestANodeThatAnswersIsNotCalledSilent(t *testing.T) {
 		says             string
 	}{
 		"no answer":   {"context deadline exceeded", false, checkers.Invalid, checkers.Valid, "n1 served no operation within 10s"},
-		"an error":    {"500 Internal Server Error: 7", false, checkers.Invalid, checkers.Valid, "only with errors for 10s after the start of the final reads (the last error that n1 returned: \"500"},
-		"its timeout": {"504 Gateway Timeout", false, checkers.Invalid, checkers.Valid, "n1 answered only with errors"},
+		"an error":    {"500 Internal Server Error: 7", false, checkers.Invalid, checkers.Valid, "served no operation within 10s of the start of the final reads (the last error that n1 returned: \"500"},
+		"its timeout": {"504 Gateway Timeout", false, checkers.Invalid, checkers.Valid, "the last error that n1 returned"},
 		"too long":    {"the answer was cut off", true, checkers.Unknown, checkers.Unknown, "the answers of n1 to the final reads were too long"},
 	} {
 		var l checktest.Timeline
@@ -50,7 +50,7 @@ func TestAnErrorCountsForTheNodeThatReturnedIt(t *testing.T) {
 	}
 	run := &checkers.Run{Nodes: []string{"n1", "n2"}, History: l.Events}
 	got := (&service.Liveness{Bound: 10 * time.Second}).Check(t.Context(), run).Summary
-	if !strings.Contains(got, "n1 served no operation") || !strings.Contains(got, "n2 answered only with errors") {
+	if !strings.Contains(got, "n1 served no operation") || !strings.Contains(got, "the last error that n2 returned") {
 		t.Error(got)
 	}
 }

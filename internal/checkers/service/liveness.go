@@ -139,18 +139,16 @@ func originOf(history []histories.Event) string {
 }
 
 func (l *Liveness) describeMute(since string, lastErrors map[string]string, nodes ...string) []string {
-	return l.describeUnserved(nodes, lastErrors, "%s served no operation within %s of "+since,
-		"%s answered only with errors for %s after "+since)
+	return l.describeUnserved(nodes, lastErrors, "%s served no operation within %s of "+since)
 }
 
 func (l *Liveness) describeRelapsed(lastErrors map[string]string, nodes ...string) []string {
-	return l.describeUnserved(nodes, lastErrors, "%s served no final read within %s",
-		"%s answered the final reads only with errors for %s")
+	return l.describeUnserved(nodes, lastErrors, "%s served no final read within %s")
 }
 
-// describeUnserved describes the nodes that answered with errors apart from the others, which need not have been
-// silent: they may have redirected their clients. Both formats take the nodes and the bound.
-func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string, ifSilent, ifErrors string) []string {
+// describeUnserved describes the nodes that have returned an error apart from the others. Any of them may also have
+// redirected its clients, or let them time out. The format takes the nodes and the bound.
+func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string, format string) []string {
 	var silent, failing, sentences []string
 	for _, node := range nodes {
 		if lastErrors[node] == "" {
@@ -160,10 +158,10 @@ func (l *Liveness) describeUnserved(nodes []string, lastErrors map[string]string
 		}
 	}
 	if len(silent) > 0 {
-		sentences = append(sentences, fmt.Sprintf(ifSilent, strings.Join(silent, ", "), l.Bound))
+		sentences = append(sentences, fmt.Sprintf(format, strings.Join(silent, ", "), l.Bound))
 	}
 	if len(failing) > 0 {
-		sentences = append(sentences, fmt.Sprintf(ifErrors, strings.Join(failing, ", "), l.Bound)+
+		sentences = append(sentences, fmt.Sprintf(format, strings.Join(failing, ", "), l.Bound)+
 			fmt.Sprintf(" (the last error that %s returned: %.120q)", failing[0], lastErrors[failing[0]]))
 	}
 	return sentences

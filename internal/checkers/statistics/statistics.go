@@ -24,6 +24,8 @@ import (
 type Stats struct {
 	// MinimumOK is the number of operations that must succeed.
 	MinimumOK int
+	// Untimed is true if the times of the history were not measured, so that its operations have no latencies.
+	Untimed bool
 }
 
 // Name is "statistics".
@@ -69,9 +71,16 @@ func (s *Stats) result(statistics *checkers.Statistics, onlyReads string) checke
 	statistics.MinimumOK = s.MinimumOK
 	all := statistics.Operations[""]
 	result := checkers.Result{Evidence: statistics, Verdict: checkers.Valid}
-	result.Summary = fmt.Sprintf("%d operations: %d ok%s, %d fail, %d info; latency p50 %s, p99 %s",
-		all.OK+all.Fail+all.Info, all.OK, countRefused(statistics), all.Fail-all.Refused, all.Info,
-		words.Duration(all.P50), words.Duration(all.P99))
+	result.Summary = fmt.Sprintf("%d operations: %d ok%s, %d fail, %d info",
+		all.OK+all.Fail+all.Info, all.OK, countRefused(statistics), all.Fail-all.Refused, all.Info)
+	if s.Untimed {
+		statistics.Phases, statistics.Under, statistics.CalmP99 = nil, nil, 0
+		for f, n := range statistics.Operations {
+			statistics.Operations[f] = checkers.Counts{OK: n.OK, Fail: n.Fail, Refused: n.Refused, Info: n.Info}
+		}
+	} else {
+		result.Summary += fmt.Sprintf("; latency p50 %s, p99 %s", words.Duration(all.P50), words.Duration(all.P99))
+	}
 	if all.OK < s.MinimumOK {
 		result.Verdict = checkers.Unknown
 		result.Summary = fmt.Sprintf("only %s, the minimum is %d: the run tested too little",

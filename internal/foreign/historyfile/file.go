@@ -156,7 +156,7 @@ func (f *File) Judge(ctx context.Context) (*rundir.Judgement, error) {
 	}
 	f.adviseOnEarlyRelease(j)
 	f.noteQuotedNumbers(ctx, j)
-	return f.withInitialAdvice(ctx, j), nil
+	return withoutInventedTimes(f.withInitialAdvice(ctx, j)), nil
 }
 
 func (f *File) judgeTests(ctx context.Context) (*rundir.Judgement, error) {

@@ -31,6 +31,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
@@ -92,6 +93,7 @@ type History struct {
 	report      reading.Report
 	foreign     bool // it is of another tool
 	content     *content
+	latest      time.Duration // It is the highest time of an event.
 	completions completions
 	statements  []statement
 	cut         *cut // nil: the history is taken for whole
@@ -115,6 +117,7 @@ func newHistory(path string, o Options) (*History, func(*histories.Event) error)
 		keep = histories.Beginning(valueOf(o.Initial), keep)
 	}
 	return h, func(e *histories.Event) error {
+		h.latest = max(h.latest, e.Time)
 		if e.Process >= 0 {
 			if o.unquotesNumbers {
 				e.Value = mapIntegers(e.Value, unquoted)
@@ -134,6 +137,7 @@ func (h *History) finish(report reading.Report) error {
 	h.content.written = nil
 	h.content.empties = h.content.empties || h.content.spellsNil && h.options.Initial == emptyStore
 	h.foreign = report.Format != files.OwnFormat
+	h.report.Timing = h.timing()
 	if report.Cut.Likelihood == reading.CutProven {
 		h.cut = &cut{evidence: report.Cut.Evidence}
 	}

@@ -221,7 +221,7 @@ func (h *History) applicable() []checkers.Checker {
 		all = append(all, &consensus.Leaders{}, &traces.Invariants{})
 	}
 	if h.report.Workload != "" {
-		var stats checkers.Checker = &statistics.Stats{MinimumOK: 1}
+		var stats checkers.Checker = &statistics.Stats{MinimumOK: 1, Untimed: h.report.Timing != reading.Measured}
 		if h.cut != nil {
 			stats = withoutPrelude{stats}
 		}

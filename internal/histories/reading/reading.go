@@ -35,6 +35,8 @@ type Report struct {
 	Uninvoked bool `json:"uninvoked,omitempty"`
 	// LacksTimes is set if an operation has no time, or one that could not be read.
 	LacksTimes bool `json:"-"`
+	// Timing is known only once the whole history is read.
+	Timing Timing `json:"-"`
 	// Jepsen is set for all of Jepsen's formats, which Maelstrom writes as well.
 	Jepsen bool `json:"-"`
 	// Unread describes the first completion with a part that the verdict may depend on, but whose meaning is [Open].
@@ -202,3 +204,13 @@ const MaxNames = 256
 // ErrTooManyNames is the error of a history with more names than [MaxNames].
 var ErrTooManyNames = fmt.Errorf("the history has more than %d different operations or fields, which is the limit",
 	MaxNames)
+
+// Timing says what the times of the events of a history are.
+type Timing uint8
+
+// The timings.
+const (
+	Measured     Timing = iota
+	ByLines             // The file has no times, and each of its lines counts as a millisecond.
+	WithoutTimes        // Some or all of its events have no time.
+)

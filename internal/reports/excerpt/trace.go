@@ -286,39 +286,6 @@ func (f *File) stepsUntil(at time.Duration, group string) (steps []Step) {
 	return steps
 }
 
-// Contributed returns the events of this trace that bear on the event of another node which violated an invariant: the
-// last answers to a leader without a quorum, and the last election since the conflict began.
-func (f *File) Contributed(broken invariants.Invariant, to Step, since time.Duration) (list []Step) {
-	for _, step := range slices.Backward(f.stepsUntil(to.At, to.Event.Group)) {
-		e, bears := step.Event, false
-		uncounted := broken == invariants.VoteQuorum && e.To == to.Event.Node && !slices.Contains(to.Event.Voters, e.Node)
-		switch e.Kind {
-		case invariants.PreVoteSend:
-			bears = uncounted && e.Term == to.Event.Term
-		case invariants.VoteSend:
-			bears = uncounted && e.Term+1 >= to.Event.Term // a late vote of the term before
-			if e.Granted && e.Term == to.Event.Term {
-				step.Text += " (not counted in the election)"
-			}
-		case invariants.AckSend:
-			bears = e.To == to.Event.Node && e.Term == to.Event.Term &&
-				(broken == invariants.CommitRule && e.Index < to.Event.Index ||
-					broken == invariants.ReplicationView && e.Node == to.Event.Peer)
-			if !bears && e.To == to.Event.Node && broken == invariants.CommitRule {
-				return list // the leader's match index shows whether this acknowledgement had arrived
-			}
-		case invariants.ReadConfirm:
-			bears = broken == invariants.LinearizableReads && e.To == to.Event.Node
-		case invariants.Leader:
-			bears = step.At >= since
-		}
-		if bears && !slices.ContainsFunc(list, func(s Step) bool { return s.Event.Kind == e.Kind }) {
-			list = append(list, step)
-		}
-	}
-	return list
-}
-
 // elections are the kinds of events that change the role of a node.
 var elections = []invariants.Kind{
 	invariants.Boot, invariants.Term, invariants.VotePersist, invariants.Campaign, invariants.VoteSend,

@@ -29,7 +29,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 		Environment: environmentFields(f.Environment),
 		Verdict:     j.Verdict, Title: j.Title, Headline: j.Headline, Harness: j.Problems, Notes: j.Notes, Results: j.Results,
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
-		Traces: r.Traces, Logs: r.Logs, Messages: r.Messages, Kind: j.Kind, Conditions: f.Conditions,
+		Traces: r.Traces, Logs: r.Logs, Kind: j.Kind, Conditions: f.Conditions,
 		Hint: j.Hint, HasKnown: len(known.Occurred(j.Known)) > 0, Advice: j.Advice, Keys: r.Keys, Shared: f.Shared,
 		Changed: f.Changed, Origin: f.Origin, Derived: f.Program != nil && f.Program.Observed,
 		Warnings: lists.Map(j.Warnings, func(w rundir.Warning) string { return w.Text }),

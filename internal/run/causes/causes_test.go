@@ -70,7 +70,7 @@ func TestTheLikelyCause(t *testing.T) {
 		"endless elections": {Run{Results: silent, History: events{status(1, "n1", "candidate", 2), status(9, "n1", "candidate", 30)}}, "from 2 to 30", "possible"},
 		"no election":       {Run{Results: silent, History: events{status(1, "n1", "follower", 2)}}, "without a node that claimed to lead", "possible"},
 		"a leader that does not serve": {Run{Results: silent, History: events{status(1, "n1", "leader", 2), {Time: time.Second, Node: "n1", F: "write", Type: histories.OK}, {Time: 5 * time.Second, Node: "n1", F: "read", Error: "timeout"}}},
-			"n1 leader in term 2. By then the last success there of each kind of operation was: write at 1.000 s. Their most frequent error in that time was: read: timeout", "possible"},
+			"n1 leader in term 2.", "possible"},
 		"correct traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{
 			{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{Nodes: []string{"n1"}}},
 		}}, "outside of elections", "possible"},

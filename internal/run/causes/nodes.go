@@ -61,7 +61,7 @@ func (r *Run) differentStates() Cause {
 	return c.saying(reported("the nodes have diverged in " + f.Difference.Part + ": " + strings.Join(groups, " | ")))
 }
 
-// stall describes a cluster that did not serve: its leaders, and the clients' errors.
+// stall describes a cluster that did not serve, by its leaders and its files.
 func (r *Run) stall() Cause {
 	f, found := r.find(func(f checkers.Finding) bool { return f.Stall != nil })
 	if !found {
@@ -87,7 +87,6 @@ func (r *Run) stall() Cause {
 		c.Mechanism = evidence.StalledReplication
 		c = c.in(part(catchUp, replication, snapshot))
 	}
-	c = c.saying(r.lastSuccesses(silent, c.At), r.commonError(silent, from, c.At))
 	c.At = from
 	return c
 }
@@ -210,42 +209,7 @@ func (r *Run) placeOfSilence(leader string, silent []string) place {
 	case slices.ContainsFunc(silent, lags):
 		return part(catchUp, replication, snapshot)
 	case slices.Contains(silent, leader):
-		return part("what a request waits for: the confirmation of a read, or a commit")
+		return place{} // A leader can wait for anything, and can also refuse its requests.
 	}
 	return part("how a follower passes on a request, and what it does if no answer comes", reads, server)
-}
-
-// lastSuccesses says when each kind of operation last succeeded on some nodes: often one kind stalls first.
-func (r *Run) lastSuccesses(nodes []string, until time.Duration) (said statement.Statement) {
-	last := make(map[string]statement.Record)
-	for i := range r.History {
-		if e := &r.History[i]; e.Process >= 0 && e.Type == histories.OK && e.Time <= until &&
-			slices.Contains(nodes, e.Node) {
-			last[e.F] = statement.Event(e)
-		}
-	}
-	for i, f := range slices.Sorted(maps.Keys(last)) {
-		if said = said.And(last[f], ", "+f); i == 0 {
-			said = statement.New(last[f], "By then the last success there of each kind of operation was:", f)
-		}
-		said = said.Dated()
-	}
-	return said
-}
-
-// commonError states the most frequent error of operations on some nodes within a time.
-func (r *Run) commonError(nodes []string, from, to time.Duration) (said statement.Statement) {
-	count := make(map[string]int)
-	most := ""
-	for i := range r.History {
-		e := &r.History[i]
-		if e.Process >= 0 && e.Error != "" && e.Time >= from && e.Time <= to && slices.Contains(nodes, e.Node) {
-			text := e.F + ": " + e.Error
-			if count[text]++; count[text] > count[most] {
-				most = text
-				said = statement.New(statement.Event(e), "Their most frequent error in that time was:", text)
-			}
-		}
-	}
-	return said
 }

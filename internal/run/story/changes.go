@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/run/evidence"
 	"github.com/capsize-raft/capsize/internal/run/statement"
 	"github.com/capsize-raft/capsize/internal/run/timeline"
@@ -16,14 +15,23 @@ import (
 // the step before them lists.
 const maxChangeSteps, maxListed = 4, 40
 
-// required returns the changes on which the cause rests, every restart of the nodes in the title, and every change of
-// the members, until the last event.
+// required returns the changes on which the cause rests, every restart of the nodes in the title, the last snapshot
+// that each of them has installed, and every change of the members, until the last event.
 func (c *teller) required(f Failure, last event) (events []event) {
 	named := append(strings.FieldsFunc(f.Title, func(r rune) bool { return strings.ContainsRune(" (),:", r) }), f.Node)
-	changes := lists.Filter(c.changes(last.at()), func(one timeline.Change) bool {
-		isOwnRestart := one.Kind == timeline.Restart && slices.Contains(append(named, last.nodes...), one.Node)
-		return (isOwnRestart || one.Kind == timeline.MemberChange) && one.Record.Compare(last.Record()) <= 0
-	})
+	named = append(named, last.nodes...)
+	var changes []timeline.Change
+	for _, one := range c.changes(last.at()) {
+		isOwn := slices.Contains(named, one.Node)
+		switch {
+		case one.Record.Compare(last.Record()) > 0:
+		case one.Kind == timeline.MemberChange, one.Kind == timeline.Restart && isOwn:
+			changes = append(changes, one)
+		case one.Kind == timeline.Installation && isOwn:
+			isReplaced := func(other timeline.Change) bool { return other.Kind == one.Kind && other.Node == one.Node }
+			changes = append(slices.DeleteFunc(changes, isReplaced), one)
+		}
+	}
 	slices.SortStableFunc(changes, func(a, b timeline.Change) int { return a.Record.Compare(b.Record) })
 	if folded := len(changes) - maxChangeSteps; folded > 1 {
 		events = append(events, listing(changes[:folded]))
@@ -69,32 +77,20 @@ func (e event) isSame(other event) bool {
 	return e.topic == other.topic && e.Record() == other.Record()
 }
 
-// withShared adds the events that the failed tests have in common, with the lines that the nodes have logged. One that
-// the story has already only gets its line. A shared election is told by its poll alone, because its time is a guess.
+// withShared marks the events that the failed tests have in common, so that the story keeps them.
 func withShared(events []event, shared []evidence.SharedEvent) []event {
 	for _, s := range shared {
 		at := slices.IndexFunc(events, func(e event) bool {
 			isSame := strings.HasPrefix(s.Node+" "+s.Does, e.topic) && s.At <= e.at() && e.at() <= s.At+time.Second
 			return s.Kind != "" && e.topic != "" && !e.isShared && (isSame || e.at() == s.At && slices.Contains(e.nodes, s.Node))
 		})
-		if at < 0 && s.Line == "" {
-			continue // The list of shared events has it, and nothing shows its place among the steps.
-		}
-		if at < 0 {
-			at = len(events) - 1 // so it precedes a failure of the same moment
-			events = slices.Insert(events, at, event{nodes: []string{s.LoggedBy}, isChange: true})
-		}
-		e := &events[at]
-		e.isExtra, e.isShared, e.importance = true, true, essential
-		if line := words.Short(s.Line, maxLine); !strings.Contains(e.String(), strings.TrimSuffix(line, "…")) {
-			e.Statement = e.Then(statement.New(statement.Comparison(s.At), s.LoggedBy, `logs "`+line+`"`))
+		if at >= 0 {
+			e := &events[at]
+			e.isExtra, e.isShared, e.importance = true, true, essential
 		}
 	}
 	return events
 }
-
-// maxLine is the number of characters of a log line in a step.
-const maxLine = 110
 
 // interruption returns the event at which the script last interrupted a procedure before a time, if it did.
 func (c *teller) interruption(before time.Duration) []event {

@@ -167,6 +167,7 @@ func mostImportant(events []event) []event {
 func (c *teller) steps(events []event, w *write) (steps []Step) {
 	open := words.Links(c.Nodes, nil)
 	links := open
+	var stranded []timeline.Sighting
 	for i, e := range events {
 		cut, since := c.CutWhen(e.Record())
 		unsure, doubts := c.UnsureWhen(e.Record())
@@ -184,6 +185,13 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 			said = statement.New(since, "", "At least since "+checkers.Clock(changed)+", "+now)
 		}
 		links = now + doubts.String()
+		before := stranded
+		stranded = c.strandedLeaders(cut, e)
+		for _, leader := range stranded {
+			if !slices.ContainsFunc(before, func(told timeline.Sighting) bool { return told.Node == leader.Node }) {
+				said = said.Then(describeStranded(leader, said.String()))
+			}
+		}
 		said = said.Then(c.returns(e, events[:i]), e.Statement)
 		if after, _ := e.Record().Span(); i > 0 && e.isChange && !e.Record().IsInstant() && after < events[i-1].at() {
 			said = said.Then(statement.New(e.Record(), "", "That may have been before the previous step"))
@@ -203,6 +211,25 @@ func (c *teller) steps(events []event, w *write) (steps []Step) {
 		steps = append(steps, step)
 	}
 	return steps
+}
+
+// strandedLeaders returns the nodes that were last seen as leaders, and that cut links keep from a majority.
+func (c *teller) strandedLeaders(cut []string, e event) (leaders []timeline.Sighting) {
+	for _, node := range c.Nodes {
+		seen := c.LastSeen(node, e.Record())
+		if len(cut) > 0 && seen.Role == "leader" && seen.Record != e.Record() && c.LeavesMinority(cut, node, e.at()) {
+			leaders = append(leaders, seen)
+		}
+	}
+	return leaders
+}
+
+// describeStranded states that a leader is cut off. links is what the step has already said about the links.
+func describeStranded(leader timeline.Sighting, links string) statement.Statement {
+	if strings.HasSuffix(links, leader.Node+" is cut off.") {
+		return statement.New(leader.Record, "It", "was last seen as the leader")
+	}
+	return statement.New(leader.Record, leader.Node+", last seen as the leader,", "is cut off from a majority")
 }
 
 // returns says which nodes of the earlier events were paused or down at the last of them, and run again at an event.

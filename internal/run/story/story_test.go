@@ -126,11 +126,11 @@ func TestALinkIsInDoubtWhileAPartitionChangesOrFlaps(t *testing.T) {
 		want   string
 		unsure int
 	}{
-		{steady, 1, "The fault partition is being injected.", 1},
+		{steady, 1, "The fault partition (n1 | n2) is being injected.", 1},
 		{steady, 2, "At least since 2.000 s, n1 cannot reach n2.", 0},
-		{steady, 3, "The fault partition is being healed.", 1},
+		{steady, 3, "The fault partition (n1 | n2) is being healed.", 1},
 		{steady, 4, "At least since 4.000 s, no link between nodes is cut.", 0},
-		{flapping, 2, "The fault partition is active: n1 | n2.", 20},
+		{flapping, 2, "The fault partition (n1 | n2) is active.", 20},
 	} {
 		answerAt := func(at time.Duration) event {
 			return event{Statement: statement.New(statement.Finding(at), "n1", "answers")}
@@ -181,6 +181,51 @@ func TestAPanelShowsAFollowerOnlyIfItsStatusNamesALeader(t *testing.T) {
 		c := &teller{timeline.New([]histories.Event{poll}, five, nil, nil)}
 		if got := c.nodeAt("n1", statement.Finding(tick)).Role; got != want {
 			t.Errorf("with the leader %q, the panel has the role %q, want %q", leader, got, want)
+		}
+	}
+}
+
+func status(at time.Duration, node, role string) histories.Event {
+	return histories.Event{Time: at, Node: node, Status: &histories.Status{Up: role != "", Role: role, Term: 2}}
+}
+
+// cutting returns the event at which a partition takes effect.
+func cutting(at time.Duration, cut ...string) histories.Event {
+	fault := &histories.Fault{Name: "partition", Phase: histories.TookEffect, Cut: cut}
+	return histories.Event{Time: at, Process: histories.Nemesis, Fault: fault}
+}
+
+func TestAPanelHasNoRoleWhileAPollMayHang(t *testing.T) {
+	for name, c := range map[string]struct {
+		later []histories.Event
+		want  string
+	}{
+		"the polls go on":        {nil, "leader"},
+		"a poll times out soon":  {[]histories.Event{status(18*tick, "n1", "")}, ""},
+		"it does much later":     {[]histories.Event{status(end, "n1", "")}, "leader"},
+		"a later crash explains": {append(faultEvents(17*tick, "kill", "n1"), status(18*tick, "n1", "")), "leader"},
+		"its answers are cut":    {[]histories.Event{cutting(tick, "n1>client"), status(end, "n1", "follower")}, ""},
+	} {
+		history := append([]histories.Event{status(0, "n1", "leader")}, c.later...)
+		line := timeline.New(history, five, schedule.FaultEffects(), nil)
+		if got := (&teller{line}).nodeAt("n1", statement.Finding(10*tick)).Role; got != c.want {
+			t.Errorf("%s: the role is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestAStorySaysOnceThatALeaderIsCutOff(t *testing.T) {
+	for groups, want := range map[string]string{
+		"n2 n3 n4 n5":       "n1 is cut off. It was last seen as the leader. n2 answers.",
+		"n2 n3 n5|n2 n4":    "of the others. n1, last seen as the leader, is cut off from a majority. n2 answers.",
+		"n1 n2 n3 n4":       "n5 is cut off. n2 answers.",
+		"n1 n2|n2 n3|n4 n5": "of the others. n2 answers.",
+	} {
+		history := []histories.Event{status(0, "n1", "leader"), cutting(tick, split(groups)...)}
+		answer := event{Statement: statement.New(statement.Finding(end), "n2", "answers")}
+		steps := (&teller{timeline.New(history, five, schedule.FaultEffects(), nil)}).steps([]event{answer, answer}, nil)
+		if !strings.HasSuffix(steps[0].Text, want) || steps[1].Text != "n2 answers." {
+			t.Errorf("%s: the steps are %q and %q", groups, steps[0].Text, steps[1].Text)
 		}
 	}
 }

@@ -22,7 +22,6 @@ type Fault struct {
 	Nodes, Cut                       []string
 	Inject, TookEffect, Heal, Healed time.Duration
 	HasEffect, HasHeal, HasEnded     bool // HasEnded: Healed is known
-	InjectTook, HealTook             time.Duration
 	Canceled                         bool // the clients ended before it could take effect
 	LosesPower                       bool // see [IsPowerFailure]
 	MayEnd                           bool // the processes of its nodes may exit
@@ -71,7 +70,6 @@ func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 		f.TookEffect = e.Time
 		f.HasEffect = true
 		f.effective = record
-		f.InjectTook = fault.Took
 	case histories.Heal:
 		if !f.HasHeal { // the nemesis repeats it for a node that does not start
 			f.Heal = e.Time
@@ -83,7 +81,6 @@ func (f *Fault) note(e histories.FaultEvent, record statement.Record) {
 		f.HasEnded = true
 		f.healing = cmp.Or(f.healing, record)
 		f.ended = record
-		f.HealTook = fault.Took
 		f.Trouble = f.missed // An earlier try to heal it may have failed.
 	case histories.Missed:
 		f.missed = histories.MissedText(words.Short(e.Error, 500))
@@ -131,6 +128,9 @@ func (f *Fault) Records() (began, healing statement.Record) {
 	}
 	return f.effective, f.healing
 }
+
+// Verified returns the events that have verified the effect and the healing of the fault.
+func (f *Fault) Verified() (effective, healed statement.Record) { return f.effective, f.ended }
 
 // IsActiveWhen is like [Fault.IsActive] at a record, so it follows the order of events that have the same time.
 func (f *Fault) IsActiveWhen(r statement.Record) bool {

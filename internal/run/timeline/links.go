@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -60,11 +59,15 @@ func (t *Timeline) UnsureWhen(r statement.Record) (links []string, said statemen
 	for i := range t.Faults {
 		f := &t.Faults[i]
 		isOpen := f.injected.Compare(r) <= 0 && (!f.ended.Exists() || r.Compare(f.ended) < 0)
-		switch name := "The fault " + f.Name; {
+		name := "The fault " + f.Name
+		if f.Detail != "" { // Several faults of one name can overlap.
+			name += " (" + f.Detail + ")"
+		}
+		switch {
 		case !isOpen || !f.mayCut() || f.IsActiveWhen(r) && len(f.Cut) > 0:
 			continue
 		case f.IsActiveWhen(r):
-			said = said.Then(statement.New(f.effective, name, strings.TrimSuffix("is active: "+f.Detail, ": ")))
+			said = said.Then(statement.New(f.effective, name, "is active"))
 		case f.healing.Exists() && f.healing.Compare(r) <= 0:
 			said = said.Then(statement.New(f.healing, name, "is being healed"))
 		default:

@@ -154,7 +154,7 @@ func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) st
 }
 
 // LastSeen returns the last poll of a node until a record, without what may no longer have been true. That is all of it
-// after a crash or an exit, and otherwise what the next poll contradicts within [PollDelay].
+// after a crash or an exit, or while a poll may hang, and otherwise what the next poll contradicts within [PollDelay].
 func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 	polls := t.polls[node]
 	next := sort.Search(len(polls), func(i int) bool { return polls[i].seen.Record.Compare(until) > 0 })
@@ -168,6 +168,9 @@ func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 	if slices.ContainsFunc(t.Crashes(p.at, now), isLaterCrash) || slices.ContainsFunc(t.exits, isLaterExit) {
 		return Sighting{}
 	}
+	if next < len(polls) && p.seen.Record != until && t.mayHang(polls[next], until) {
+		return Sighting{}
+	}
 	if next < len(polls) && polls[next].status.Up && polls[next].at < now+PollDelay && p.seen.Record != until {
 		p.seen.Term = 0
 		if polls[next].status.Role != p.seen.Role {
@@ -178,6 +181,23 @@ func (t *Timeline) LastSeen(node string, until statement.Record) Sighting {
 		p.seen.Role = "not leading"
 	}
 	return p.seen
+}
+
+// mayHang reports whether the polls of a node may have got no answer at a record. The history shows that only with its
+// next status, once a poll has timed out or the links of the clients are back.
+func (t *Timeline) mayHang(next poll, r statement.Record) bool {
+	node := next.seen.Node
+	_, now := r.Span()
+	if cut, _ := t.CutWhen(r); slices.Contains(cut, node+">client") || slices.Contains(cut, "client>"+node) {
+		return true
+	}
+	stopsLater := func(f Fault) bool {
+		isSilencing := t.Effects.Of(f.Kind).Silences || t.MayStop(&f, node)
+		return isSilencing && slices.Contains(f.Nodes, node) && r.Compare(f.effective) <= 0 && f.Inject <= next.at
+	}
+	exitsLater := func(e *histories.Event) bool { return e.Node == node && now <= e.Time && e.Time <= next.at+PollDelay }
+	return !next.status.Up && next.at < now+maxPollDelay && !slices.ContainsFunc(t.faults, stopsLater) &&
+		!slices.ContainsFunc(t.exits, exitsLater)
 }
 
 // ElectionsIn returns the elections after one time, and until another.

@@ -124,7 +124,8 @@ func (t *Timeline) kindOf(e *histories.Event, isAtStart bool) ChangeKind {
 
 // copiesOf returns the snapshots that the files of a node show. They count only if another node has such files too.
 func (t *Timeline) copiesOf(node string) []Change {
-	if !slices.ContainsFunc(t.Nodes, func(other string) bool { return other != node && len(t.keys.Copies(other)) > 0 }) {
+	hasCopies := func(other string) bool { return other != node && len(t.keys.Copies(other)) > 0 }
+	if t.isSeenInPart(node) || !slices.ContainsFunc(t.Nodes, hasCopies) {
 		return nil
 	}
 	const asInSnapshot = "A snapshot looks like that."

@@ -75,9 +75,15 @@ func missesWrite(v checkers.Violation, write histories.Operation) bool {
 // followed returns the key of an operation, and whether the files of every node show if they have it.
 func (t *Timeline) followed(op histories.Operation) (follow.Key, bool) {
 	key, isOfScript := follow.KeyOf(op)
-	isUnknown := func(node string) bool { return t.keys.Holds(node, key, follow.Latest) == follow.Unknown }
+	isUnknown := func(node string) bool {
+		return t.keys.Holds(node, key, follow.Latest) == follow.Unknown || t.isSeenInPart(node)
+	}
 	return key, isOfScript && len(t.Nodes) > 0 && !slices.ContainsFunc(t.Nodes, isUnknown)
 }
+
+// isSeenInPart reports whether a key can have been in the files of a node before it was found there. That holds for a
+// write to mapped memory, for example.
+func (t *Timeline) isSeenInPart(node string) bool { return t.keys != nil && t.keys.Nodes[node].Partial }
 
 // leaderOf returns the leader to which a node has passed a request between two times; itself if none is known.
 func (t *Timeline) leaderOf(node string, from, to time.Duration) string {
@@ -202,8 +208,12 @@ type Copy struct {
 	Record    statement.Record
 }
 
-// Stores returns the nodes that may have stored the write until a time, in that order.
+// Stores returns the nodes that may have stored the write until a time, in that order. It returns none unless
+// the write is followed.
 func (w *Write) Stores(until time.Duration) (stores []Copy) {
+	if !w.IsFollowed {
+		return nil
+	}
 	for _, step := range w.t.keys.Path(w.key) {
 		if step.Kind != follow.Stored || !w.mayPrecede(step, until) || slices.Contains(NodesOf(stores), step.Node) {
 			continue

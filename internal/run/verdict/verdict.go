@@ -66,7 +66,6 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 	decideIncomplete(j.Results, o)
 	putBypassFirst(j.Results)
 	putEarlierCrashFirst(j.Results, evidence)
-	addAnsweringLeaders(j.Results, events)
 	nameDelays(j.Results, timed.timeline)
 	if !o.HasSystemFile {
 		adviseWithoutFile(j.Results, o)
