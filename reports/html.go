@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -234,6 +235,8 @@ func (d *pageData) gather() {
 		tables := viewTables(section.Tables)
 		switch {
 		case result.Verdict == checkers.Invalid && !hasProof(result):
+			repeats := func(t tableView) bool { return len(t.Rows) == 0 && strings.Contains(result.Summary, t.Text) }
+			tables = slices.DeleteFunc(tables, repeats)
 			d.Broken = append(d.Broken, sectionView{
 				Heading: result.Checker, Summary: withoutOutput(result).Summary, Tables: tables, result: result,
 				First: d.isDeciding(result),

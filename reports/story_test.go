@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/consensus"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
@@ -297,14 +298,22 @@ func TestWithoutTheFilesACauseClaimsOnlyWhatTheLinksShow(t *testing.T) {
 }
 
 func TestFilesThatAreSeenOnlyInPartDateNoCopy(t *testing.T) {
-	for _, isPartial := range []bool{false, true} {
+	for _, seen := range []follow.Node{{}, {Partial: true}, {Late: true}} {
+		isPartial := seen.Partial || seen.Late
 		r := execute(t, "200 acknowledges n1 1 220; 400 stored n1,n2,n3 1; 500 kill n2 600"+missedByN2)
 		node := r.Keys.Nodes["n2"]
-		node.Partial = isPartial
+		node.Partial, node.Late = seen.Partial, seen.Late
 		r.Keys.Nodes["n2"] = node
 		if text := written(t, plainText, r); strings.Contains(text, "stored") == isPartial {
 			t.Errorf("the files are seen in part: %t\n%s", isPartial, text)
 		}
+	}
+}
+
+func TestAStoryTellsATornWriteOnce(t *testing.T) {
+	steps := execute(t, "100 torn n2 150; 200 kill n2 500; 520 exits n2 panic: bad checksum").failureStory().Steps
+	if torn := lists.Filter(steps, func(s story.Step) bool { return strings.Contains(s.Text, "torn") }); len(torn) != 1 {
+		t.Errorf("the steps about the torn write are %+v", torn)
 	}
 }
 

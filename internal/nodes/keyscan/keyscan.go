@@ -61,6 +61,7 @@ type Watcher struct {
 	// weight is the total weight of the changes (see maxWeight).
 	weight  int
 	partial bool
+	late    bool
 }
 
 const (
@@ -135,6 +136,9 @@ func (w *Watcher) Wrote(inode uint64, content io.ReaderAt, from, to int64) {
 	})
 }
 
+// WroteLate is called when the kernel saves a page that a program has changed in mapped memory at an unknown time.
+func (w *Watcher) WroteLate() { w.locked(func() { w.late = true }) }
+
 // End is an offset beyond the end of every file.
 const End = math.MaxInt64
 
@@ -188,6 +192,8 @@ type Report struct {
 	SeesSyncs bool `json:"seesSyncs,omitempty"`
 	// Partial is true if some file could not be searched completely.
 	Partial bool `json:"partial,omitempty"`
+	// Late is true if a program may have made a change long before the time that it has here.
+	Late bool `json:"late,omitempty"`
 	// Ended is true if the watcher has stopped because there were too many changes.
 	Ended bool `json:"ended,omitempty"`
 }
@@ -197,6 +203,7 @@ func (w *Watcher) Report(skipped int) Report {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := Report{Now: w.now(), Until: w.listed, SeesSyncs: w.seesSyncs, Partial: w.partial, Ended: w.hasEnded()}
+	r.Late = w.late
 	if w.seesSyncs {
 		r.Until = r.Now
 	}

@@ -130,7 +130,7 @@ func (c *Collector) Record() *Record {
 	for name, n := range c.nodes {
 		node := Node{
 			Changes: slices.Clone(n.changes), Until: max(0, n.earliestOrigin+n.latest.Until),
-			SeesSyncs: n.latest.SeesSyncs, Partial: n.latest.Partial, Stale: n.isStale,
+			SeesSyncs: n.latest.SeesSyncs, Partial: n.latest.Partial, Late: n.latest.Late, Stale: n.isStale,
 		}
 		for i := range node.Changes {
 			node.Changes[i].After += n.earliestOrigin

@@ -33,6 +33,8 @@ type Node struct {
 	SeesSyncs bool `json:"seesSyncs,omitempty"`
 	// Partial is true if some file could not be read completely, so that a key may be there although it was not found.
 	Partial bool `json:"partial,omitempty"`
+	// Late is true if the node may have stored a key long before it was seen, as it does in mapped memory.
+	Late bool `json:"late,omitempty"`
 	// Stale is true if the last look has not succeeded, so that nothing is known about [Latest].
 	Stale bool `json:"stale,omitempty"`
 }

@@ -217,6 +217,10 @@ func (c *teller) background(events []event, w *write, failure Failure) (more []e
 	}
 	for i := range c.Faults {
 		f := &c.Faults[i]
+		isDamage := func(one timeline.Change) bool { return one.Kind == timeline.Damage && one.Fault == f }
+		if o := failure.Origin; o != nil && slices.ContainsFunc(o.Changes(), isDamage) {
+			continue // The story has that damage already.
+		}
 		e := rated(c.faultEvent(f))
 		if m == evidence.ForgottenVote && c.Effects.Of(f.Kind).Process == histories.ProcessEnded {
 			e.importance = relevant

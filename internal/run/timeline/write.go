@@ -83,7 +83,9 @@ func (t *Timeline) followed(op histories.Operation) (follow.Key, bool) {
 
 // isSeenInPart reports whether a key can have been in the files of a node before it was found there. That holds for a
 // write to mapped memory, for example.
-func (t *Timeline) isSeenInPart(node string) bool { return t.keys != nil && t.keys.Nodes[node].Partial }
+func (t *Timeline) isSeenInPart(node string) bool {
+	return t.keys != nil && (t.keys.Nodes[node].Partial || t.keys.Nodes[node].Late)
+}
 
 // leaderOf returns the leader to which a node has passed a request between two times; itself if none is known.
 func (t *Timeline) leaderOf(node string, from, to time.Duration) string {

@@ -123,6 +123,9 @@ func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, s
 	}
 	l.writes.Add(1)
 	l.bytes.Add(int64(len(data)))
+	if caller, known := fuse.FromContext(ctx); known && caller.Pid == 0 {
+		l.log.noteWriteback()
+	}
 	n, err := l.log.write(f.fd, off, int64(len(data)), func() (int, error) { return unix.Pwrite(f.fd, data, off) })
 	if err != nil {
 		l.rules.missed(v)

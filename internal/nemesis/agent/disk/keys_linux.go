@@ -27,3 +27,10 @@ func (l *undoLog) reportKeys(q request) keyscan.Report {
 	}
 	return l.keys.Report(q.Skipped)
 }
+
+// noteWriteback is called for a write without a caller, with which the kernel saves a page of a mapped file.
+func (l *undoLog) noteWriteback() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keys.WroteLate()
+}

@@ -1,10 +1,13 @@
 package disk
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
@@ -40,5 +43,38 @@ func TestTheLayerFollowsKeysWithoutMeetingAFault(t *testing.T) {
 	}
 	if stats, err := d.Stats(t.Context()); err != nil || stats.Rules["frozen"].Matched != 0 {
 		t.Errorf("the fault has met a read: %+v, %v", stats.Rules, err)
+	}
+}
+
+func TestOnlyAWriteThroughMappedMemoryIsSeenLate(t *testing.T) {
+	d, dir := covered(t)
+	isLate := func() bool {
+		r, err := d.Keys(t.Context(), nil, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.Late
+	}
+	isLate()
+	path := filepath.Join(dir, "journal")
+	write(t, path, "k7000001", true)
+	if isLate() {
+		t.Error("an ordinary write is seen late")
+	}
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	page, err := unix.Mmap(int(file.Fd()), 0, 8, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)
+	if err != nil {
+		t.Fatal(err)
+	}
+	copy(page, "k7000002")
+	if err := errors.Join(unix.Msync(page, unix.MS_SYNC), unix.Munmap(page)); err != nil {
+		t.Fatal(err)
+	}
+	if !isLate() {
+		t.Error("a write through mapped memory is not seen late")
 	}
 }
