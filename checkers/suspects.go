@@ -40,7 +40,8 @@ func (v Violation) Suspects() []histories.Operation {
 	}
 	suspects := []histories.Operation{subject}
 	for i, op := range v.Core {
-		isSubject := op.Process == subject.Process && op.Invoked == subject.Invoked && op.Call == subject.Call
+		hasItsTimes := op.Call == subject.Call && op.Return == subject.Return
+		isSubject := op.Process == subject.Process && op.Invoked == subject.Invoked && hasItsTimes
 		if !isSubject && isSuspect(v, i) {
 			suspects = append(suspects, op)
 		}

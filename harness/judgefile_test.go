@@ -142,6 +142,7 @@ func TestTheTextOfAHistoryHasOnlyWhatItsFileShows(t *testing.T) {
 		if err := reports.WriteText(&text, report, false); err != nil {
 			t.Fatal(err)
 		}
+		text.WriteString(report.Headline)
 		if !strings.Contains(text.String(), c.says) || times.MatchString(text.String()) != c.isTimed {
 			t.Errorf("%s: want %q in:\n%s", name, c.says, &text)
 		}

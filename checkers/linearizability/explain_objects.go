@@ -155,7 +155,7 @@ func queueText(d decision, core []histories.Operation) string {
 	case ordered.Order:
 		next, _ := returned(d.elements[1])
 		if !wasReturned {
-			return fmt.Sprintf("%d was enqueued before %d, but %s did not return %d first, and no dequeue removed it",
+			return fmt.Sprintf("%d was enqueued before %d, but %s did not return %d first, and no dequeue had removed it",
 				element, d.elements[1], next, element)
 		}
 		return fmt.Sprintf("%d was enqueued before %d, but %s ended before %s started: not first in, first out",
@@ -166,7 +166,7 @@ func queueText(d decision, core []histories.Operation) string {
 		})]
 		if empty.F == "read" {
 			return fmt.Sprintf("%d is missing: it was enqueued before %s started, which does not contain it, and no dequeue "+
-				"removed it",
+				"had removed it",
 				element, describe(empty))
 		}
 		return fmt.Sprintf("%s returned nothing, but at each time until it ended the queue contained one of %v",

@@ -217,7 +217,7 @@ func (c *teller) background(events []event, w *write, failure Failure) (more []e
 	}
 	for i := range c.Faults {
 		f := &c.Faults[i]
-		isDamage := func(one timeline.Change) bool { return one.Kind == timeline.Damage && one.Fault == f }
+		isDamage := func(one timeline.Change) bool { return one.Kind == timeline.Damage && one.Fault.ID == f.ID }
 		if o := failure.Origin; o != nil && slices.ContainsFunc(o.Changes(), isDamage) {
 			continue // The story has that damage already.
 		}
