@@ -59,6 +59,8 @@ var (
 		`the system sent \d+ packets over these links`, `(?:involving|on) the leader as last seen`,
 		// Some errors do not show that no request timed out, and two errors can be equally frequent.
 		`only with errors`, `most frequent error`,
+		// A cluster can be down while its clients send nothing.
+		`available 100\.0 % of the time(?:<|$|; the longest|; no new)`,
 		// The faults of a script are not planned, and traces do not show which message has led to an event.
 		`\d+ planned, \d+ took effect`, `Arrows are messages`,
 	)

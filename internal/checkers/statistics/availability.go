@@ -182,11 +182,12 @@ func describeAvailability(e *checkers.AvailabilityEvidence, measured histories.O
 	if histories.IsUpdate(measured.F, measured.Input) {
 		success = "successful write of the workload"
 	}
-	parts := []string{fmt.Sprintf("available %.1f %% of the time", 100*e.Share)}
+	// A share of 100 % would also be claimed for a cluster that has failed while the clients sent nothing.
+	parts := []string{"the workload met no outage over " + words.Duration(e.Bound)}
 	if len(e.Outages) > 0 {
 		longest := slices.MaxFunc(e.Outages, func(a, b checkers.Outage) int { return cmp.Compare(a.To-a.From, b.To-b.From) })
-		parts = append(parts, fmt.Sprintf("%s over %s, the longest %s", words.Plural(len(e.Outages), "outage"),
-			words.Duration(e.Bound), words.Duration(longest.To-longest.From)))
+		parts[0] = fmt.Sprintf("available %.1f %% of the time; %s over %s, the longest %s", 100*e.Share,
+			words.Plural(len(e.Outages), "outage"), words.Duration(e.Bound), words.Duration(longest.To-longest.From))
 	}
 	if len(e.Recoveries) > 0 {
 		slowest := slices.MaxFunc(e.Recoveries, func(a, b checkers.Recovery) int {

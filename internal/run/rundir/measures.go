@@ -82,8 +82,8 @@ func Measure(results ...[]checkers.Result) Measures {
 	if calmFor > 0 {
 		m.PerSec = float64(calm) / calmFor.Seconds()
 	}
-	m.P50, m.P99 = Median(p50), Median(p99)
-	m.CalmP99 = Median(calmP99)
+	m.P50, m.P99 = median(p50), median(p99)
+	m.CalmP99 = median(calmP99)
 	for _, fault := range slices.Sorted(maps.Keys(under)) {
 		m.Under = append(m.Under, together(fault, under[fault]))
 	}
@@ -117,7 +117,7 @@ func (r *Recoveries) add(recovery checkers.Recovery) {
 func (r *Recoveries) finish() {
 	slices.Sort(r.Times)
 	if len(r.Times) > 0 {
-		r.Median, r.Most = Median(r.Times), r.Times[len(r.Times)-1]
+		r.Median, r.Most = median(r.Times), r.Times[len(r.Times)-1]
 	}
 }
 
@@ -139,8 +139,8 @@ func (r Recoveries) String() string {
 	return text
 }
 
-// Median returns the median, the lower of two; 0 for none.
-func Median(times []time.Duration) time.Duration {
+// median returns the median, the lower of two; 0 for none.
+func median(times []time.Duration) time.Duration {
 	if len(times) == 0 {
 		return 0
 	}
@@ -166,7 +166,7 @@ func together(fault string, rates []checkers.FaultRate) checkers.FaultRate {
 	if sum.For > 0 {
 		sum.PerSec = float64(sum.OK) / sum.For.Seconds()
 	}
-	sum.P50, sum.P99 = Median(p50), Median(p99)
+	sum.P50, sum.P99 = median(p50), median(p99)
 	return sum
 }
 
