@@ -31,6 +31,12 @@ func (*Errors) Name() string { return "errors" }
 
 const maxErrorKinds = 50
 
+// reading is what the text of an error says by itself: its kind, and the lines that only a fault can explain.
+type reading struct {
+	class      string
+	undeclared []string
+}
+
 // Check groups the errors.
 func (c *Errors) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	kinds := make(map[string]*checkers.ErrorKind)
@@ -43,12 +49,7 @@ func (c *Errors) Check(_ context.Context, run *checkers.Run) checkers.Result {
 			failedAt[run.History[i].Index] = windows.MomentOf(run.History, i)
 		}
 	}
-	// Most errors of a run are repetitions, and the patterns are slow.
-	type reading struct {
-		class      string
-		undeclared []string
-	}
-	readings := make(map[string]reading)
+	readings := make(map[string]reading) // Most errors of a run are repetitions, and the patterns are slow.
 	for _, op := range histories.Operations(run.History) {
 		if op.Error == "" || op.Refused {
 			continue

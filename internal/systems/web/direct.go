@@ -18,8 +18,8 @@ import (
 // Most requests are small and have no TLS. The caller's goroutine sends these itself, because [http.Transport] passes
 // each request between three goroutines, which takes a tenth of the processor time of a simulation.
 
-// maxDirectBody is the size of a body that fits into the buffers of any socket. A server can answer before it has read a
-// larger one, so the client has to read while it still writes.
+// maxDirectBody is the size of a body that fits into the buffers of any socket. A server can answer before it has read
+// a larger one, so the client has to read while it still writes.
 const maxDirectBody = 4 << 10
 
 // isDirect reports whether a request needs nothing that only the transport does, such as refusing an invalid header.
