@@ -57,7 +57,7 @@ var mayImport = map[string][]string{
 	"programs":          {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 
 	"foreign":         {"run/verdict", "run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"reports":         {"results", "run/causes", "run/evidence", "run/follow", "run/rundir", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
+	"reports":         {"results", "run/causes", "run/evidence", "run/follow", "run/rundir", "run/statement", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
 	"results":         {"script/checklist", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "checkers", "histories"},
 	"reports/publish": {"reports", "results", "run/rundir", "nemesis/schedule"},
 	"run":             {"lockstep/guest", "script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},

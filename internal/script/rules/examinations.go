@@ -79,7 +79,9 @@ var laterCrashes = []laterCrash{
 var examinationOptions = []stages.Option{{Name: "transfers", Fault: moves.Transfer}}
 
 // Examinations returns all scripts that examine a node. Only a search plays them.
-var Examinations = sync.OnceValue(func() (all []Examination) {
+func Examinations() []Examination { return examinations() }
+
+var examinations = sync.OnceValue(func() (all []Examination) {
 	for _, p := range examinedProcedures {
 		all = append(all, p.examination(nil))
 	}
