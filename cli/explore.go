@@ -81,7 +81,8 @@ wrong usage.`,
 func (f *searchFlags) addTo(cmd *cobra.Command, budget, shrink time.Duration) {
 	all, options := cmd.Flags(), &f.options
 	all.Uint64Var(&f.seeds, "seeds", 0, "number of tests (default: as many as the budget allows)")
-	all.StringVar(&options.Rule, "rule", "", "play only the script of this rule, once or with each of --seeds")
+	all.StringVar(&options.Rule, "rule", "",
+		"play only the script of this rule or examination; it runs once unless you pass --seeds or --budget")
 	all.IntVar(&options.Tests, "variants", 0,
 		"with the --config of a run: run this many tests that differ from it only in their seeds and times")
 	shrinkUsage := "extra time for repeating and shrinking failures; 0 for none"

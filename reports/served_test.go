@@ -72,8 +72,8 @@ func readable(t *testing.T, ctx context.Context, address, name string, styled bo
 		if err := chromedp.Do(ctx, chromedp.EmulateViewport(width, 900)); err != nil {
 			t.Fatal(err)
 		}
-		// The right edge and the scale of each visible form of the first proof.
-		forms := answerOf[[][2]float64](t, ctx, `[...document.querySelector(".drawn").children].map(s => [s.getBoundingClientRect().right,
+		// A diagram keeps its size and scrolls in its frame, so these are the right edge of the frame and the scale.
+		forms := answerOf[[][2]float64](t, ctx, `[...document.querySelector(".drawn").children].map(s => [s.parentNode.getBoundingClientRect().right,
 			s.getBoundingClientRect().width / s.getAttribute("width")]).filter(f => f[1] > 0)`)
 		if len(forms) != 1 || styled && (forms[0][0] > float64(width) || forms[0][1] < 0.75) {
 			t.Errorf("the proof in a window of %d pixels: %v", width, forms)

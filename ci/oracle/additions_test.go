@@ -117,6 +117,7 @@ var additions = map[string]func(*run){
 			r.workload.lock.Lease = time.Second
 		}
 	},
+	"key disk-errors-need-restart": func(r *run) { r.options.Traits.DiskErrorsNeedRestart = true },
 	"key any-quorum": func(r *run) {
 		if r.options.QuorumServes != nil {
 			r.options.QuorumServes.Partial = true

@@ -257,6 +257,10 @@
     no write was accepted after a restart of all nodes, no write was accepted after healing,
     no write was accepted under the leader NODE, no write was accepted while NODE was absent,
     no write was accepted by a quorum that needs NODE]
+- check: internal/run/checks/untouched.ReportBarrenTerms
+  shows: The node was elected and deposed without a commit in several attempts in a row, and committed as the leader once
+    it had got further entries.
+  phrases: [the node NODE wins elections but commits nothing]
 - check: internal/run/checks/absences.CheckStableLeader
   shows: The term rose each time that an isolated follower returned.
   phrases: [a follower that returns deposes the leader]

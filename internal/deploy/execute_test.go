@@ -30,6 +30,7 @@ func TestTheNemesisHasEverythingThatPlanAndSystemSay(t *testing.T) {
 	d.releases = new(releases)
 	d.plan.Known = known.List{{Kind: known.Crash, Match: "a bug"}}
 	d.Phases = d.newPhases()
+	d.Phases.Env.Traits.DiskErrorsNeedRestart = true
 	config := d.nemesisConfig()
 	if config.ReadyLimit != time.Hour {
 		t.Errorf("a node that was restarted may take %s, want the plan's hour", config.ReadyLimit)

@@ -19,9 +19,10 @@ type Demand struct {
 	Leader string `yaml:"leader,omitempty"`
 	// Times is the least number of these faults. The default is 1.
 	Times int `yaml:"times,omitempty"`
-	// InForce is the least time for which these faults must be active, in total.
+	// InForce is the minimum for the sum of the times during which these faults are active.
 	InForce time.Duration `yaml:"in-force,omitempty"`
-	// Operations is the least number of operations that must be in flight when these faults take effect, in total.
+	// Operations is the least number of operations that these faults must hit together. A fault hits the operations that
+	// are in flight when it takes effect.
 	Operations int `yaml:"operations,omitempty"`
 }
 

@@ -45,7 +45,7 @@ func run(ctx context.Context, dir string) (met bool, err error) {
 	}
 	for _, file := range flag.Args() {
 		fmt.Println(file)
-		problems = append(problems, show(ctx, ".", "go", "run", "./ci/bench/supervised", newer,
+		problems = append(problems, show(ctx, ".", "go", "run", "./ci/bench/supervised", "-seeds", "3", newer,
 			"--system", file, "--nodes", "3", "--rate", "50", "--time-limit", "6s"))
 	}
 	return met, errors.Join(problems...)

@@ -59,8 +59,8 @@ var table = []row{
 	{
 		excuse:  grounds.ByGuess("keyless-group", "let the clients use a key of every group"),
 		classes: onlyLiveness, reason: (*Excuser).keylessGroup,
-		what: "A Raft group has no leader after healing, but it may elect one only for a request, and Capsize knows " +
-			"no key of the group to request.",
+		what: "A Raft group has no leader after healing. The group may be waiting for a request before it elects one, " +
+			"but Capsize cannot send a request, because it knows no key of that group.",
 	},
 	{
 		excuse:  grounds.ByGuess("unasked-node", "run the test again"),
@@ -124,7 +124,7 @@ var table = []row{
 		excuse:  grounds.ByStatement("known"),
 		classes: everyClass, reason: (*Excuser).known,
 		what: "An entry of `known` matches the finding. An entry that comes with Capsize, or has the kind `any`, " +
-			"accepts only findings that follow its `cause`, `fault` or `log`.",
+			"accepts a finding only if the entry's `cause`, `fault` or `log` occurred before it.",
 	},
 	{
 		excuse:  grounds.ByFact("known-end"),

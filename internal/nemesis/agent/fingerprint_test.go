@@ -16,7 +16,7 @@ import (
 )
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 11: b025f488"
+const messages = "version 12: b8d87231"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	shapes := []string{shapeOf(reflect.TypeFor[Reply]())}

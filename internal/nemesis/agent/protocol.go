@@ -18,7 +18,7 @@ import (
 
 // Version is the version of this protocol, which the controller and the agent must share. It rises whenever a request,
 // a reply or a field changes, so that an agent of another build is refused before the run instead of failing in it.
-const Version = 11
+const Version = 12
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
 // {"id":7,"do":"running","with":{"process":"db"}}. Requests may overlap.

@@ -98,8 +98,8 @@ var (
 	NemesisOverlap = add("nemesis-overlap", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts|Searched,
 		"maximum number of active faults, not counting the steps of scenarios")
 	Stagger = add("stagger", FaultGroup, InProgram,
-		"inject each entry of --nemesis alone before combining them; needs a second of the time limit per entry (on "+
-			"by default in run and compare if you name several entries)")
+		"inject each entry of --nemesis alone before combining them; the time limit must allow a second for each entry "+
+			"(on by default in run and compare if you name several entries)")
 	Swarm = add("swarm", FaultGroup, InProgram|ChoosesFaults|ExcludesScripts,
 		"use only a random subset of the faults, parameters and targets, at a random interval")
 	OutageLimit = add("outage-limit", FaultGroup, InProgram,
@@ -124,8 +124,8 @@ var (
 		"time within which a connected quorum must serve during faults; none turns the check off "+
 			"(default: the system's)")
 	ElectionLimit = add("election-limit", CheckGroup, InProgram|Searched,
-		"maximum time in which a connected quorum has no leader and begins no term; none also allows any number of "+
-			"terms without a leader (default: no time, and none if serve-within is set)")
+		"time within which a connected quorum without a leader must begin a new term. By default only the number of "+
+			"terms without a leader is limited, unless serve-within is set. The value none turns both limits off")
 	MinOK = add("min-ok", CheckGroup, InProgram|Searched,
 		"minimum number of successful operations; with fewer the verdict is unknown")
 	LogPattern = add("log-pattern", CheckGroup, InProgram,

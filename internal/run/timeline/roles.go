@@ -193,7 +193,9 @@ func (t *Timeline) mayHang(next poll, r statement.Record) bool {
 	}
 	stopsLater := func(f Fault) bool {
 		isSilencing := t.Effects.Of(f.Kind).Silences || t.MayStop(&f, node)
-		return isSilencing && slices.Contains(f.Nodes, node) && r.Compare(f.effective) <= 0 && f.Inject <= next.at
+		// A fault that has been under way for longer, such as a removal, may have deposed the node already.
+		isAhead := r.Compare(f.effective) <= 0 && now-PollDelay <= f.Inject && f.Inject <= next.at
+		return isSilencing && isAhead && slices.Contains(f.Nodes, node)
 	}
 	exitsLater := func(e *histories.Event) bool { return e.Node == node && now <= e.Time && e.Time <= next.at+PollDelay }
 	return !next.status.Up && next.at < now+maxPollDelay && !slices.ContainsFunc(t.faults, stopsLater) &&

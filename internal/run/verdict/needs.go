@@ -67,13 +67,14 @@ var needs = []need{
 	{
 		name: rundir.NeedErrorRules,
 		demand: "Without an active fault, nearly every error matched an entry of `answers`. Ten exceptions are " +
-			"allowed, or 1 % of all answers if that is more. All errors in an outage of 0.1 s or more count as one.",
+			"allowed, or 1 % of all answers if that is more. An outage of at least 0.1 s counts as one exception, " +
+			"however many errors it has.",
 		lack: (*trial).unmatchedErrors, title: "Errors match no rule of the system file",
 	},
 	{
 		name: rundir.NeedSystemFile,
 		demand: "If the system file declares revisions, traces or compare-and-swaps, they appeared in the run. " +
-			"Requests without an answer do not count.",
+			"Requests that got no answer are no evidence that one of these is missing.",
 		lack:  func(t *trial) string { return doubtIn(t.declared) },
 		title: "The system file tests less than it says",
 	},

@@ -126,9 +126,11 @@ func TestTermsWithoutACommitAreReportedOnlyIfTheProcedureCausesThemEachTime(t *t
 				s.work = clock.NewGroup(s.ctx, s.cluster.Clock)
 				s.Nodes.hasTerms = true
 				for range maxBarrenTerms {
+					fake.mu.Lock()
 					fake.leader = "n1"
 					fake.term++
 					fake.isUntouched = true
+					fake.mu.Unlock()
 					s.Examiner.Examine("n3", "n1", "n2", "n3")
 					s.Links.Connect(s.cluster.Nodes...)
 					s.forgetAttempt()

@@ -32,7 +32,7 @@ type Members struct {
 	Remove *MemberCall `yaml:"remove,omitempty"`
 	// Replace removes a member and adds a voter with another ID on the same node, in one call.
 	Replace *MemberCall `yaml:"replace,omitempty"`
-	// Exits is a regular expression for log lines. A node that is removed or is joining may exit with such a line.
+	// Exits is a regular expression for the error with which a node may exit when it is removed, or while it joins.
 	Exits string `yaml:"exits,omitempty"`
 	// NoStatusWhenRemoved is true if a node must not be asked for its status during its removal.
 	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`

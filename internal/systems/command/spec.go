@@ -103,7 +103,8 @@ type Spec struct {
 	MaxValueSize int64 `yaml:"max-value-size,omitempty"`
 	// MaxKeySize is the size in bytes of the largest key that the system stores.
 	MaxKeySize int `yaml:"max-key-size,omitempty"`
-	// MaxBatchSize is the size in bytes of the largest unit in which the system sends or stores several writes.
+	// MaxBatchSize is the size in bytes of the largest batch of writes that the system sends or stores at once. With
+	// `--probe-faults limits`, Capsize sends concurrent writes that exceed this size together.
 	MaxBatchSize int `yaml:"max-batch-size,omitempty"`
 	// Consistency lists the models that the system promises. Capsize checks the first model in the list that applies to
 	// the workload. By default it checks the workload's strictest model.
@@ -219,7 +220,7 @@ type File struct {
 	Mode uint32 `yaml:"mode"`
 	// Or is the path to copy if From does not exist.
 	Or string `yaml:"or,omitempty"`
-	// Template is true if each file is a template. Such files must be in UTF-8, and may have 256 KiB together.
+	// Template is true if each file is a template. Such files must be in UTF-8, and their total size is at most 256 KiB.
 	Template bool `yaml:"template,omitempty"`
 }
 
