@@ -7,7 +7,7 @@ import runpy
 import ssl
 
 
-def context(purpose):
+def context(purpose: ssl.Purpose) -> ssl.SSLContext:
     result = ssl.create_default_context(purpose, cafile="ca.crt")
     result.load_cert_chain(os.environ["CERT"], os.environ["KEY"])
     result.verify_mode = ssl.CERT_REQUIRED
