@@ -100,8 +100,8 @@ var table = []row{
 	{
 		excuse:  grounds.ByFact("lost-connection"),
 		classes: onlyCrash, reason: (*Excuser).lostConnection,
-		what: "A thread dies with an error that clearly means a lost connection. Before that, a fault has begun or a " +
-			"client has given up a request. If the process exits, the exit is not excused.",
+		what: "The death of a thread is excused if its error clearly means a lost connection, and if it follows a " +
+			"fault or a request that a client has given up. An exit of the whole process is not excused.",
 	},
 	{
 		excuse:  grounds.ByFact("ended-lease"),

@@ -78,8 +78,8 @@ var CheckerTopics = []Topic{
 		{"demands", "This version of Capsize can judge every requirement that the run has recorded."},
 		{"integrity", "No file in the run directory was damaged after the run."},
 		{"completions", "In a history file, each completion states the same change as its invocation."},
-		{"final-reads", "In a history file, the last reads lack no element. These reads may be meant as final reads, " +
-			"although the file does not say so."},
+		{"final-reads", "If a history file marks no read as final, its last reads must have every acknowledged element. " +
+			"Otherwise the verdict is `unknown`, because the element may be late rather than lost."},
 		{"availability", "This checker measures when the cluster served, and how fast it recovered."},
 		{"messages", "This checker counts the messages of Maelstrom's nodes."},
 		{"clocks", "This checker measures the offset of each node's clock."},

@@ -74,7 +74,7 @@ var needs = []need{
 	{
 		name: rundir.NeedSystemFile,
 		demand: "If the system file declares revisions, traces or compare-and-swaps, they appeared in the run. " +
-			"Requests that got no answer are no evidence that one of these is missing.",
+			"Only requests that got an answer can show that such a feature is missing.",
 		lack:  func(t *trial) string { return doubtIn(t.declared) },
 		title: "The system file tests less than it says",
 	},
