@@ -41,31 +41,34 @@ func run(ctx context.Context, dir string) (met bool, err error) {
 		return false, err
 	}
 	problems := []error{
-		show(ctx, ".", "go", "run", "./ci/bench/histories", "-checker", newer, "-baseline", older),
+		show(ctx, ".", "go", "run", "./ci/bench/histories", "-checker", newer.program, "-baseline", older.program),
 	}
 	for _, file := range flag.Args() {
 		fmt.Println(file)
-		problems = append(problems, show(ctx, ".", "go", "run", "./ci/bench/supervised", "-seeds", "3", newer,
+		problems = append(problems, show(ctx, ".", "go", "run", "./ci/bench/supervised", "-seeds", "3", newer.program,
 			"--system", file, "--nodes", "3", "--rate", "50", "--time-limit", "6s"))
 	}
 	return met, errors.Join(problems...)
 }
 
+// checker is a program with its checkout. It must run there, because it builds its simulators from that source.
+type checker struct{ program, checkout string }
+
 // buildBoth builds the checkers of the baseline and of this tree in a directory.
-func buildBoth(ctx context.Context, dir string) (older, newer string, err error) {
-	source := filepath.Join(dir, "baseline")
-	if err := show(ctx, ".", "git", "clone", "--quiet", "--shared", "--no-checkout", ".", source); err != nil {
-		return "", "", err
+func buildBoth(ctx context.Context, dir string) (older, newer checker, err error) {
+	older = checker{program: filepath.Join(dir, "older"), checkout: filepath.Join(dir, "baseline")}
+	newer = checker{program: filepath.Join(dir, "newer"), checkout: "."}
+	if err := show(ctx, ".", "git", "clone", "--quiet", "--shared", "--no-checkout", ".", older.checkout); err != nil {
+		return older, newer, err
 	}
-	if err := show(ctx, source, "git", "checkout", "--quiet", "--detach", *baseline); err != nil {
-		return "", "", err
+	if err := show(ctx, older.checkout, "git", "checkout", "--quiet", "--detach", *baseline); err != nil {
+		return older, newer, err
 	}
-	older = filepath.Join(dir, "older")
-	if err := show(ctx, source, "go", "build", "-trimpath", "-o", older, "./cmd/checker"); err != nil {
-		return "", "", err
-	}
-	newer = filepath.Join(dir, "newer")
-	return older, newer, show(ctx, ".", "go", "build", "-trimpath", "-o", newer, "./cmd/checker")
+	return older, newer, errors.Join(older.build(ctx), newer.build(ctx))
+}
+
+func (c checker) build(ctx context.Context) error {
+	return show(ctx, c.checkout, "go", "build", "-trimpath", "-o", c.program, "./cmd/checker")
 }
 
 // show runs a command in a directory, and passes its output on.

@@ -30,12 +30,12 @@ var searches = []struct {
 
 // sameWork fixes what a search would otherwise draw, because two commits may draw different tests from one seed.
 var sameWork = []string{
-	"--seed", "1", "--nodes", "3", "--clients", "6", "--rate", "100", "--time-limit", "10s", "--workload", "register",
+	"--seed", "1", "--nodes", "3", "--concurrency", "6", "--rate", "100", "--time-limit", "10s", "--workload", "register",
 	"--nemesis", "partition,pause,kill", "--parallel", "1", "--shrink", "0",
 }
 
 // compareSearches prints the rate of tests of each system, and reports whether all ratios meet their targets.
-func compareSearches(ctx context.Context, older, newer, runs string) (met bool, err error) {
+func compareSearches(ctx context.Context, older, newer checker, runs string) (met bool, err error) {
 	// A simulator ends after its checker, so its time would otherwise be counted for no parent.
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return false, fmt.Errorf("adopt the simulators: %w", err)
@@ -74,26 +74,27 @@ func (m measurement) String() string {
 }
 
 // measureBuilt measures a search after another one has built its simulator.
-func measureBuilt(ctx context.Context, checker string, flags []string) (measurement, error) {
-	if _, err := measure(ctx, checker, flags, 1); err != nil {
+func measureBuilt(ctx context.Context, c checker, flags []string) (measurement, error) {
+	if _, err := measure(ctx, c, flags, 1); err != nil {
 		return measurement{}, err
 	}
-	return measure(ctx, checker, flags, *seeds)
+	return measure(ctx, c, flags, *seeds)
 }
 
 // measure runs a search, which must find nothing, because a violation would end it early.
-func measure(ctx context.Context, checker string, flags []string, tests int) (m measurement, err error) {
+func measure(ctx context.Context, c checker, flags []string, tests int) (m measurement, err error) {
 	before, err := awaitChildren()
 	if err != nil {
 		return m, err
 	}
 	args := slices.Concat([]string{"simulate", "--seeds", strconv.Itoa(tests)}, flags)
-	m.Exploration, err = suite.Ask[results.Exploration](ctx, suite.Call{Checker: checker, Args: args}, nil)
+	call := suite.Call{Checker: c.program, Dir: c.checkout, Args: args}
+	m.Exploration, err = suite.Ask[results.Exploration](ctx, call, nil)
 	if err != nil {
 		return m, err
 	}
 	if m.Status != 0 {
-		return m, fmt.Errorf("the search of %s on %s is %s: %s", checker, m.System, m.Verdict, m.Headline)
+		return m, fmt.Errorf("the search of %s on %s is %s: %s", c.program, m.System, m.Verdict, m.Headline)
 	}
 	after, err := awaitChildren()
 	m.processor = after - before
