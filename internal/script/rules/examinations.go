@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/stages"
@@ -99,11 +100,8 @@ var examinations = sync.OnceValue(func() (all []Examination) {
 })
 
 // ExaminationScripts returns the scripts of all [Examinations].
-func ExaminationScripts() (scripts []Rule) {
-	for _, e := range Examinations() {
-		scripts = append(scripts, e.Rule)
-	}
-	return scripts
+func ExaminationScripts() []Rule {
+	return lists.Map(Examinations(), func(e Examination) Rule { return e.Rule })
 }
 
 // examination returns the script that examines a node after the procedure, and after a crash unless that is nil.

@@ -117,16 +117,13 @@ func withTopic(topic string, rules []Rule) []Rule {
 var byName = sync.OnceValue(func() map[string]Rule {
 	named := make(map[string]Rule)
 	generated := slices.Concat(Cells(), DiskErrorScripts(), ExaminationScripts(), VariedScripts())
-	for _, r := range slices.Concat(All, Random, Conformance, generated) {
+	for _, r := range slices.Concat(All, Random, Conformance, generated, []Rule{FewFailovers, ManyFailovers}) {
 		named[r.Name] = r
 	}
-	named[FewFailovers.Name] = FewFailovers
-	named[ManyFailovers.Name] = ManyFailovers
 	return named
 })
 
-// Named returns one of [All], [Random], [Conformance], [Cells], [DiskErrorScripts], [ExaminationScripts] or
-// [VariedScripts] by its name.
+// Named returns the script with a name, whether it is a rule of Raft or any other script of this package.
 func Named(name string) (Rule, bool) {
 	r, known := byName()[name]
 	return r, known
