@@ -16,7 +16,7 @@
 //   - The nodes share the variables that assembly code uses.
 //   - The monotonic clock cannot jump, and the fault hold drops UDP datagrams instead of delivering them later.
 //   - When a disk fault ends, every process that got an error is restarted, because a correct one may refuse to write
-//     until then.
+//     until then. A step with "restart: exited" restarts only the processes that have exited.
 //   - The fault kill-at blocks its call on each target until all have reached it. The other goroutines of a node keep
 //     running meanwhile, so the node may report a term that it never stores.
 package virtual

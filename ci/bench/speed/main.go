@@ -1,12 +1,13 @@
 //go:build linux
 
-// Speed compares this tree with an earlier commit. It builds both checkers with the same Go, gives them the same work,
-// and exits with status 1 if a ratio misses its target. Run it in the root of the repository, on idle cores:
+// Speed compares this tree with an earlier commit. It builds both checkers with the same Go, and gives them the same
+// seeds and load. Run it in the root of the repository, on idle cores:
 //
 //	go run ./ci/bench/speed [-baseline COMMIT] [-seeds 20] [SYSTEM-FILE...]
 //
-// It measures searches in the simulator for Go, and checker check on a million transactions. Each system file describes
-// a program in another language, whose tests under the supervisor are compared with real processes.
+// It measures searches in the simulator for Go, and checker check on a million transactions, and exits with status 1 if
+// one of these ratios misses its target. Each system file describes a program in another language. Its tests under the
+// supervisor are compared with real processes, and that ratio is only printed.
 package main
 
 import (

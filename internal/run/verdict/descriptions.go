@@ -27,8 +27,9 @@ var CheckerTopics = []Topic{
 		{"writes-after-healing", "The healed cluster accepts writes, including a write to each key whose writes had " +
 			"failed. The deadline is `--recovery-limit` or `--serve-within`, whichever is longer."},
 		{"quorum-serves", "A majority that stays connected during faults serves within `--serve-within`. Only a " +
-			"fault that lasts longer than this limit is judged. The default limit is 15 s for `raftnode` and `etcd`, " +
-			"and 30 s for most systems."},
+			"fault that lasts longer than this limit can show that it does not. The default limit is 15 s for `raftnode` " +
+			"and `etcd`, and 30 s for most systems. Unless you state the limit, the majority must also elect a leader " +
+			"within a few dozen terms."},
 		{"progress", "Every follower catches up with the healed cluster. With `--probe-faults`, Capsize makes each " +
 			"node in turn necessary for a quorum, and a write must succeed each time."},
 		{"membership", "The cluster has the members that Capsize has requested. Learners catch up. A deleted Raft " +
