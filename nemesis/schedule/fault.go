@@ -204,10 +204,11 @@ func (p Planned) String() string {
 	return strings.TrimSpace(histories.StepTitle(p.Fault, p.Entry) + " " + p.Detail)
 }
 
-// About returns the description of the step's fault; the zero value if it is not registered.
+// About returns the description of the step's fault; the zero value if it is not registered. All callers share its
+// slices, so none may change them.
 func (p Planned) About() About {
-	if fault, known := Named(p.Fault); known {
-		return fault.About()
+	if position, known := positions[p.Fault]; known {
+		return descriptions[position]
 	}
 	return About{}
 }
@@ -227,12 +228,12 @@ func (p Planned) Breaks() Assumption { return optional(p.About().Beyond, p.Param
 // registry has the faults in the order in which people read them, and random schedules choose from them.
 var registry []Fault
 
-// byName has the same faults, and descriptions has what they say about themselves, in the order of the registry. About
-// is too slow for a search: it builds all templates.
-var (
-	byName       = make(map[string]Fault)
-	descriptions []About
-)
+// descriptions has what the faults say about themselves, in the order of the registry. The method About is too slow for
+// a search, because it builds all templates.
+var descriptions []About
+
+// positions has the index in the registry for the name of each fault.
+var positions = make(map[string]int)
 
 // Register adds a fault. It panics if the name is taken or empty, and must not be called while a schedule is in use.
 func Register(fault Fault) {
@@ -241,15 +242,13 @@ func Register(fault Fault) {
 	if _, taken := Named(name); taken || name == "" {
 		panic(fmt.Sprintf("register the fault %q: the name is taken or empty", name))
 	}
-	registry, byName[name] = append(registry, fault), fault
+	positions[name] = len(registry)
+	registry = append(registry, fault)
 	descriptions = append(descriptions, about)
 }
 
 // Extend replaces a registered fault with one that has the same description and can do more, such as inject it.
-func Extend(fault Fault) {
-	name := fault.About().Name
-	registry[slices.Index(FaultNames(), name)], byName[name] = fault, fault
-}
+func Extend(fault Fault) { registry[slices.Index(FaultNames(), fault.About().Name)] = fault }
 
 // Faults returns all registered faults.
 func Faults() []Fault { return slices.Clone(registry) }
@@ -270,8 +269,11 @@ func FaultEffects() histories.FaultEffects {
 
 // Named returns the fault with that name.
 func Named(name string) (Fault, bool) {
-	fault, known := byName[name]
-	return fault, known
+	position, known := positions[name]
+	if !known {
+		return nil, false
+	}
+	return registry[position], true
 }
 
 // AllGroups is the group of all faults.
