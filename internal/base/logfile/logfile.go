@@ -10,9 +10,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"regexp/syntax"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -68,7 +66,7 @@ type Writer struct {
 
 type rule struct {
 	words           [][]byte
-	pattern, except func() *regexp.Regexp
+	pattern, except *regexp.Regexp
 	used            int
 	last            time.Time
 }
@@ -89,8 +87,8 @@ func New(file io.Writer, size int64, rules []Rule) (*Writer, error) {
 		for _, word := range given.Words {
 			r.words = append(r.words, []byte(word))
 		}
-		if r.pattern, err = compileLater(given.Pattern); err == nil && given.Except != "" {
-			r.except, err = compileLater(given.Except)
+		if r.pattern, err = regexp.Compile(given.Pattern); err == nil && given.Except != "" {
+			r.except, err = regexp.Compile(given.Except)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("the lines to keep in the log: %w", err)
@@ -100,18 +98,10 @@ func New(file io.Writer, size int64, rules []Rule) (*Writer, error) {
 	return w, nil
 }
 
-// compileLater only parses a pattern, because each start of a node needs a writer, and few logs outgrow their head.
-func compileLater(pattern string) (func() *regexp.Regexp, error) {
-	if _, err := syntax.Parse(pattern, syntax.Perl); err != nil {
-		return nil, err
-	}
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) }), nil
-}
-
 func (r *rule) matches(line []byte) bool {
 	has := func(word []byte) bool { return bytes.Contains(line, word) }
-	return (len(r.words) == 0 || slices.ContainsFunc(r.words, has)) && r.pattern().Match(line) &&
-		(r.except == nil || !r.except().Match(line))
+	return (len(r.words) == 0 || slices.ContainsFunc(r.words, has)) && r.pattern.Match(line) &&
+		(r.except == nil || !r.except.Match(line))
 }
 
 // Write never fails. What the file does not take counts as cut.
