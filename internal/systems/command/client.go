@@ -1,9 +1,7 @@
 package command
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -258,17 +256,6 @@ func (a *Answer) matches(status int, answer *httpAnswer) bool {
 	}
 	holds, _ := a.condition.holds(view, view.Answer) // many answers omit false fields
 	return holds
-}
-
-// decode returns an answer for templates: decoded JSON, or a string.
-func decode(data []byte) any {
-	var answer any
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.UseNumber()
-	if err := decoder.Decode(&answer); err != nil {
-		return string(data)
-	}
-	return answer
 }
 
 // notLeader returns the error of a node that refused a request because it is not the leader.

@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -42,9 +41,8 @@ func (a httpAnswer) json() (whole any, err error) {
 	if a.decoded != nil {
 		return a.decoded, nil
 	}
-	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimSpace(a.data)))
-	decoder.UseNumber()
-	if err := decoder.Decode(&whole); err != nil {
+	whole, err = decodeJSON(bytes.TrimSpace(a.data))
+	if err != nil {
 		return nil, fmt.Errorf("the answer is not JSON: %w", err)
 	}
 	return whole, nil

@@ -68,12 +68,18 @@ func (s *Spec) tryChoices(choices []string) error {
 	return s.tryChoices(choices[half:])
 }
 
-// Set chooses values for the settings in Vary. Each choice is NAME=VALUE, whose value need not be in the list.
+// Set chooses values for the settings in Vary, and tries the templates with them. Each choice is NAME=VALUE, whose
+// value need not be in the list.
 func (s *Spec) Set(choices []string) error {
-	if len(choices) == 0 {
-		return nil
+	if err := s.SetTested(choices); err != nil || len(choices) == 0 {
+		return err
 	}
-	s.settings = maps.Clone(s.settings) // copies of the file share it
+	return s.tryFirstNodes()
+}
+
+// SetTested is like [Spec.Set] for choices that are known to work.
+func (s *Spec) SetTested(choices []string) error {
+	s.settings = maps.Clone(s.settings) // Copies of the file share the map.
 	for _, choice := range choices {
 		name, value, _ := strings.Cut(choice, "=")
 		if _, err := s.settings.Setting(name); err != nil {
@@ -81,7 +87,7 @@ func (s *Spec) Set(choices []string) error {
 		}
 		s.settings[name] = value
 	}
-	return s.tryFirstNodes()
+	return nil
 }
 
 // settings are the chosen values, by name.

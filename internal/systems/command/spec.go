@@ -459,14 +459,18 @@ func Parse(path string, data []byte, directory string) (*Spec, error) {
 	if err != nil || s.CopyOf != nil { // the original of a copy has passed this
 		return s, err
 	}
-	if err := s.trySettings(); err != nil {
+	err = s.tryFirstNodes()
+	if err == nil {
+		err = s.trySettings()
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, s.withLine(err))
 	}
 	return s, nil
 }
 
-// ParseTested is like [Parse] for a file that is known to work with each value of its settings. Trying those takes most
-// of the time of Parse, and a search reads the file of a built-in system for each test.
+// ParseTested is like [Parse] for a file whose templates are known to work with each value of its settings. Trying them
+// takes most of the time of Parse, and a simulator reads the file for each test.
 func ParseTested(path string, data []byte, directory string) (*Spec, error) {
 	s := &Spec{text: data}
 	err := yamlfile.DecodeSaved(data, &document{s})
@@ -491,7 +495,7 @@ func ParseTested(path string, data []byte, directory string) (*Spec, error) {
 func (s *Spec) compileAll() error {
 	for _, compile := range []func() error{
 		s.compile, s.checkTimeouts, s.compileAfterRestart, s.compileFaults, s.compileChecks, s.compileSequences,
-		s.Client.compileHeaders, s.compileGRPC, s.checkKeptNames, s.tryFirstNodes,
+		s.Client.compileHeaders, s.compileGRPC, s.checkKeptNames,
 	} {
 		if err := compile(); err != nil {
 			return err
@@ -507,8 +511,8 @@ const nodesChecked = 25
 // is started it is too late for that.
 func (s *Spec) Try(nodes int) error { return s.try(nodes, nodes) }
 
-// tryFirstNodes is [Spec.Try] while the size of the cluster is unknown. A search reads the file for each test, and all
-// nodes would take longer than a simulation.
+// tryFirstNodes is [Spec.Try] while the size of the cluster is unknown. Trying all nodes with each setting would take
+// longer than a simulation.
 func (s *Spec) tryFirstNodes() error { return s.try(2, nodesChecked) }
 
 // try is [Spec.Try] for the first nodes of the cluster.

@@ -25,6 +25,8 @@ type textTemplate struct {
 	// literal is the whole text of a template without actions, and nil for any other. Most paths and bodies of requests
 	// are like that, and need not be executed each time.
 	literal *string
+	// plain is nil unless the template is a [plainTemplate].
+	plain plainTemplate
 }
 
 // functions are the functions of templates. They replace the built-in ones that can make a text longer.
@@ -99,8 +101,8 @@ func parseTemplate(where, s string) (textTemplate, error) {
 	if err != nil {
 		return textTemplate{}, fmt.Errorf("%s: %w", where, err)
 	}
+	t := textTemplate{parsed: parsed, plain: plainTemplateOf(parsed.Tree)}
 	addMarkers(parsed)
-	t := textTemplate{parsed: parsed}
 	if !strings.Contains(s, "{{") && len(s) <= maxTemplateBytes {
 		t.literal = &s
 	}
@@ -149,6 +151,11 @@ func (t textTemplate) fill(with any) (string, error) {
 	e := &execution{name: t.parsed.Name(), maxBytes: maxTemplateBytes}
 	if o, ok := with.(interface{ valueBytes() int }); ok {
 		e.maxBytes += valueCopies * o.valueBytes()
+	}
+	if o, isOperation := with.(operation); isOperation {
+		if text, isFilled := t.plain.fill(o, e.maxBytes); isFilled {
+			return secrets.Expand(text), nil
+		}
 	}
 	if err := t.parsed.Execute(e, with); err != nil {
 		return "", err

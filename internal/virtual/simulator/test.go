@@ -156,7 +156,7 @@ func (t *test) describe() (*virtual.System, error) {
 		return nil, err
 	}
 	secrets.Preserve(secrets.ReaderOf(spec.Expected))
-	if err := spec.Set(t.Setup.Settings); err != nil {
+	if err := spec.SetTested(t.Setup.Settings); err != nil {
 		return nil, err
 	}
 	return virtual.NewSystemOfFile(context.Background(), spec, t.Nodes)
