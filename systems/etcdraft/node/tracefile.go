@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -16,38 +17,75 @@ import (
 // event is a line of the protocol trace, from which Capsize verifies the invariants of Raft. The format is that of
 // package raftnode/trace, which this module cannot import: Capsize's own module selects a release of the library.
 type event struct {
-	Seq  uint64 `json:"seq"`
-	Inc  uint64 `json:"inc"`
-	Time int64  `json:"time"`
-	Node string `json:"node"`
-	Ev   string `json:"ev"`
+	Ev string
 
-	Term      uint64    `json:"t,omitempty"`
-	Index     uint64    `json:"i,omitempty"`
-	From      uint64    `json:"from,omitempty"`
-	Hash      string    `json:"h,omitempty"`
-	Last      uint64    `json:"last,omitempty"`
-	LastTerm  uint64    `json:"lastTerm,omitempty"`
-	SnapIndex uint64    `json:"snapIdx,omitempty"`
-	SnapTerm  uint64    `json:"snapTerm,omitempty"`
-	UpTo      uint64    `json:"uptoIdx,omitempty"`
-	UpToTerm  uint64    `json:"uptoTerm,omitempty"`
-	Commit    uint64    `json:"commit,omitempty"`
-	Applied   uint64    `json:"applied,omitempty"`
-	Vote      string    `json:"vote,omitempty"`
-	Candidate string    `json:"cand,omitempty"`
-	To        string    `json:"to,omitempty"`
-	Granted   bool      `json:"granted,omitempty"`
-	CandLast  *position `json:"candLast,omitempty"`
-	Role      string    `json:"role,omitempty"`
-	Conf      *conf     `json:"conf,omitempty"`
-	Old       *conf     `json:"old,omitempty"`
-	Logged    *conf     `json:"logged,omitempty"`
-	Voters    []string  `json:"voters,omitempty"`
-	ID        uint64    `json:"id,omitempty"`
-	Peer      string    `json:"peer,omitempty"`
-	Match     uint64    `json:"match,omitempty"`
-	Next      uint64    `json:"next,omitempty"`
+	Term, Index, From, Last, LastTerm, SnapIndex, SnapTerm uint64
+	UpTo, UpToTerm, Commit, Applied, ID, Match, Next       uint64
+
+	Hash, Vote, Candidate, To, Role, Peer string
+
+	Granted           bool
+	CandLast          *position
+	Conf, Old, Logged *conf
+	Voters            []string
+}
+
+// A field is a value with its name in the trace.
+type field[T any] struct {
+	name  string
+	value T
+}
+
+// appendFields appends the fields of the event that are set, each after a comma. Package json would take a thirtieth of
+// the processor time of a simulation for that, because it looks at each field by reflection.
+func (e *event) appendFields(line []byte) []byte {
+	for _, f := range [...]field[uint64]{
+		{"t", e.Term}, {"i", e.Index}, {"from", e.From}, {"last", e.Last}, {"lastTerm", e.LastTerm},
+		{"snapIdx", e.SnapIndex}, {"snapTerm", e.SnapTerm}, {"uptoIdx", e.UpTo}, {"uptoTerm", e.UpToTerm},
+		{"commit", e.Commit}, {"applied", e.Applied}, {"id", e.ID}, {"match", e.Match}, {"next", e.Next},
+	} {
+		if f.value != 0 {
+			line = strconv.AppendUint(appendName(line, f.name), f.value, 10)
+		}
+	}
+	for _, f := range [...]field[string]{
+		{"h", e.Hash}, {"vote", e.Vote}, {"cand", e.Candidate}, {"to", e.To}, {"role", e.Role}, {"peer", e.Peer},
+	} {
+		if f.value != "" {
+			line = appendText(line, f.name, f.value)
+		}
+	}
+	for _, f := range [...]field[*conf]{{"conf", e.Conf}, {"old", e.Old}, {"logged", e.Logged}} {
+		if f.value != nil {
+			line = appendValue(line, f.name, f.value)
+		}
+	}
+	if e.Granted {
+		line = appendValue(line, "granted", true)
+	}
+	if e.CandLast != nil {
+		line = appendValue(line, "candLast", e.CandLast)
+	}
+	if len(e.Voters) > 0 {
+		line = appendValue(line, "voters", e.Voters)
+	}
+	return line
+}
+
+func appendName(line []byte, name string) []byte {
+	line = append(line, `,"`...)
+	line = append(line, name...)
+	return append(line, `":`...)
+}
+
+func appendText(line []byte, name, text string) []byte {
+	line, _ = jsontext.AppendQuote(appendName(line, name), text) // It replaces invalid UTF-8 in spite of the error.
+	return line
+}
+
+func appendValue(line []byte, name string, value any) []byte {
+	encoded, _ := json.Marshal(value) // An event has only numbers and texts.
+	return append(appendName(line, name), encoded...)
 }
 
 // position is that of an entry in a log.
@@ -97,10 +135,14 @@ func openTrace(path, node string, incarnation uint64) (*traceFile, error) {
 
 func (t *traceFile) add(e event) {
 	t.seq++
-	e.Seq, e.Inc, e.Time, e.Node = t.seq, t.inc, time.Now().UnixNano(), t.node
-	if err := json.NewEncoder(&t.lines).Encode(e); err != nil {
-		panic(err) // an event has only numbers and texts
-	}
+	line := append(t.lines.AvailableBuffer(), `{"seq":`...)
+	line = strconv.AppendUint(line, t.seq, 10)
+	line = strconv.AppendUint(appendName(line, "inc"), t.inc, 10)
+	line = strconv.AppendInt(appendName(line, "time"), time.Now().UnixNano(), 10)
+	line = appendText(line, "node", t.node)
+	line = appendText(line, "ev", e.Ev)
+	line = e.appendFields(line)
+	t.lines.Write(append(line, "}\n"...))
 }
 
 // flush passes the events to the kernel. After an error the trace ends, and the node continues.
