@@ -41,6 +41,8 @@ type simulator struct {
 	*child.Process
 	printed   crashOutput
 	functions []statements.Function // of its first result
+	// isForOneJob is true if the simulator ends after its job, instead of becoming idle.
+	isForOneJob bool
 }
 
 // Path returns the file of the program.
@@ -127,7 +129,7 @@ func (p *Program) start(ctx context.Context) (*simulator, error) {
 func (p *Program) put(s *simulator) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.reuse.isUnsafe {
+	if p.reuse.isUnsafe || s.isForOneJob {
 		return false
 	}
 	p.idle = append(p.idle, s)

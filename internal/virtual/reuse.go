@@ -45,7 +45,12 @@ const UnsafeReuseNote = "this test had another history in a process that had run
 // The result and the files are those of the new one.
 func (p *Program) runInBoth(ctx context.Context, job Job, used *simulator) (Result, error) {
 	usedHistory, usedErr := p.historyIn(ctx, job, used)
-	result, err := p.runIn(ctx, job, nil)
+	fresh, err := p.start(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	fresh.isForOneJob = true // The used one goes on, because it has already paid for the pages of its heap.
+	result, err := p.runIn(ctx, job, fresh)
 	history, readErr := os.ReadFile(job.History)
 	if errors.Join(usedErr, err, readErr) != nil || bytes.Equal(history, usedHistory) {
 		return result, err // If a history is missing, a later check decides.
