@@ -110,9 +110,10 @@ func (p *Process) perform(c *call) (int, error) {
 		return 0, errEnded
 	}
 	result, err := p.callWithDescriptor(c)
-	if errors.Is(err, errOtherCall) {
-		result, err = p.callWithPath(c)
+	if !errors.Is(err, errOtherCall) { // Nearly all calls end here.
+		return result, err
 	}
+	result, err = p.callWithPath(c)
 	if errors.Is(err, errOtherCall) {
 		result, err = p.callWithMemory(c)
 	}
