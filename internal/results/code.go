@@ -69,9 +69,12 @@ func (c Coverage) codeFields() []Field {
 		return nil
 	}
 	unused := c.allCode().NeverRan
+	isOfProtocol := make(map[string]bool)
+	for _, f := range unused {
+		isOfProtocol[f.Name] = protocolName.MatchString(f.Name)
+	}
 	slices.SortStableFunc(unused, func(a, b UnusedFunction) int {
-		return cmp.Or(lists.TrueFirst(protocolName.MatchString(a.Name), protocolName.MatchString(b.Name)),
-			b.Statements-a.Statements)
+		return cmp.Or(lists.TrueFirst(isOfProtocol[a.Name], isOfProtocol[b.Name]), b.Statements-a.Statements)
 	})
 	shown := unused[:min(len(unused), maxUnusedShown)]
 	if len(shown) > 0 {
