@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
 var baseline = flag.String("baseline", "", "compare the speed on transactions with that of the checker at this `path`")
@@ -50,20 +52,20 @@ func compare(ctx context.Context, checker, dir string, operations int) (met bool
 		if c.shape.isStale {
 			verdict = 1
 		}
-		theirs, err := measure(exec.CommandContext(ctx, *baseline, "check", path), verdict)
+		theirs, err := benchmark.Measure(exec.CommandContext(ctx, *baseline, "check", path), verdict)
 		if err != nil {
 			return false, err
 		}
-		ours, err := measure(exec.CommandContext(ctx, checker, "check", path), verdict)
+		ours, err := benchmark.Measure(exec.CommandContext(ctx, checker, "check", path), verdict)
 		if err != nil {
 			return false, err
 		}
-		if summaryOf(ours) == "" || summaryOf(ours) != summaryOf(theirs) {
-			return false, fmt.Errorf("%s: the results differ:\n%s\nThe baseline prints:\n%s", c.name, ours.output, theirs.output)
+		if found := summary.FindString(ours.Output); found == "" || found != summary.FindString(theirs.Output) {
+			return false, fmt.Errorf("%s: the results differ:\n%s\nThe baseline prints:\n%s", c.name, ours.Output, theirs.Output)
 		}
-		speedup := theirs.took.Seconds() / ours.took.Seconds()
+		speedup := theirs.Processor.Seconds() / ours.Processor.Seconds()
 		fmt.Printf("%d transactions on %s: %s; baseline %s: %.2f times as fast, and %.2f times in elapsed time\n",
-			operations, c.name, ours, theirs, speedup, theirs.elapsed.Seconds()/ours.elapsed.Seconds())
+			operations, c.name, ours, theirs, speedup, theirs.Elapsed.Seconds()/ours.Elapsed.Seconds())
 		met = met && speedup >= minSpeedup
 		measured++
 	}
@@ -75,5 +77,3 @@ func compare(ctx context.Context, checker, dir string, operations int) (met bool
 
 // summary matches what a checker prints about a valid history, or about the strongest model of an invalid one.
 var summary = regexp.MustCompile(`\d+ transactions with \d+ dependencies are .*|not strict.serializable \(.*?\)`)
-
-func summaryOf(m measurement) string { return summary.FindString(m.output) }

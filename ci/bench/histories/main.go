@@ -17,7 +17,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
@@ -28,17 +27,21 @@ var benchmarks = []struct {
 	name     string
 	generate generator
 	format   format
-	target   usage
+	target   benchmark.Measurement
 }{
-	{"register operations in history.jsonl", registers, asOwn, usage{2 * time.Second, 200 << 20}},
-	{"register operations with revisions in history.jsonl", withRevisions, asOwn, usage{2 * time.Second, 200 << 20}},
-	{"register operations in EDN", registers, asEDN, usage{5 * time.Second, 300 << 20}},
-	{"register operations with five values in EDN", withRepeats, asEDN, usage{5 * time.Second, 300 << 20}},
-	{"register operations in JSON", registers, asJSON, usage{5 * time.Second, 300 << 20}},
-	{"register operations in history.txt", registers, asText, usage{5 * time.Second, 300 << 20}},
-	{"register operations in Porcupine's JSON", registers, asPorcupine, usage{5 * time.Second, 300 << 20}},
-	{"transactions on lists in EDN", narrow("append").generate, asEDN, usage{8 * time.Second, 1 << 30}},
-	{"transactions on registers in EDN", narrow("w").generate, asEDN, usage{10 * time.Second, 1 << 30}},
+	{"register operations in history.jsonl", registers, asOwn, target(2, 200)},
+	{"register operations with revisions in history.jsonl", withRevisions, asOwn, target(2, 200)},
+	{"register operations in EDN", registers, asEDN, target(5, 300)},
+	{"register operations with five values in EDN", withRepeats, asEDN, target(5, 300)},
+	{"register operations in JSON", registers, asJSON, target(5, 300)},
+	{"register operations in history.txt", registers, asText, target(5, 300)},
+	{"register operations in Porcupine's JSON", registers, asPorcupine, target(5, 300)},
+	{"transactions on lists in EDN", narrow("append").generate, asEDN, target(8, 1024)},
+	{"transactions on registers in EDN", narrow("w").generate, asEDN, target(10, 1024)},
+}
+
+func target(seconds time.Duration, mebibytes uint64) benchmark.Measurement {
+	return benchmark.Measurement{Processor: seconds * time.Second, Peak: mebibytes << 20}
 }
 
 // unnoticed is the time below which no user would notice that Porcupine is faster.
@@ -63,7 +66,7 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 	status := func(ok bool) string {
 		measured++
 		met = met && ok
-		return map[bool]string{true: "met", false: "MISSED"}[ok]
+		return benchmark.Status(ok)
 	}
 	for _, b := range benchmarks {
 		if !strings.Contains(b.name, *only) {
@@ -73,14 +76,14 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 		if err := write(path, b.format, b.generate, operations); err != nil {
 			return false, fmt.Errorf("write %s: %w", b.name, err)
 		}
-		ours, err := measure(exec.CommandContext(ctx, checker, "check", path), 0)
+		ours, err := benchmark.Measure(exec.CommandContext(ctx, checker, "check", path), 0)
 		if err != nil {
 			return false, err
 		}
 		fmt.Printf("%d %s: %s; target %s: %s\n", operations, b.name, ours, b.target,
-			status(ours.took <= b.target.took && ours.peak <= b.target.peak))
+			status(ours.Processor <= b.target.Processor && ours.Peak <= b.target.Peak))
 	}
-	paths, err := peerHistories(ctx)
+	paths, err := benchmark.PorcupineHistories(ctx, "kv/*.txt")
 	if err != nil {
 		return false, err
 	}
@@ -92,49 +95,16 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 		if strings.HasSuffix(path, "-bad.txt") {
 			verdict = 1
 		}
-		ours, err := measure(exec.CommandContext(ctx, checker, "check", path), verdict)
-		theirs, peerErr := measure(peer(ctx, path), verdict)
+		ours, err := benchmark.Measure(exec.CommandContext(ctx, checker, "check", path), verdict)
+		theirs, peerErr := benchmark.Measure(peer(ctx, path), verdict)
 		if err := errors.Join(err, peerErr); err != nil {
 			return false, err
 		}
-		isFastEnough := ours.took <= max(theirs.took, unnoticed)
+		isFastEnough := ours.Processor <= max(theirs.Processor, unnoticed)
 		fmt.Printf("%s: %s; Porcupine %s: %s\n", filepath.Base(path), ours, theirs, status(isFastEnough))
 	}
 	if measured == 0 {
 		return false, fmt.Errorf("no benchmark has %q in its name", *only)
 	}
 	return met, nil
-}
-
-// usage is what a process needed.
-type usage struct {
-	took time.Duration // of all processors
-	peak uint64        // bytes
-}
-
-func (u usage) String() string { return fmt.Sprintf("%.3f s, %d MiB", u.took.Seconds(), u.peak>>20) }
-
-// measurement is one run of a command.
-type measurement struct {
-	usage
-	elapsed time.Duration
-	output  string
-}
-
-// measure runs a command that must exit with the status of a verdict.
-func measure(command *exec.Cmd, verdict int) (m measurement, err error) {
-	began := time.Now()
-	output, err := command.CombinedOutput()
-	if status := command.ProcessState.ExitCode(); status != verdict {
-		return m, errors.Join(fmt.Errorf("%s: exit status %d, want %d: %.500s", command, status, verdict, output), err)
-	}
-	resources, ok := command.ProcessState.SysUsage().(*syscall.Rusage)
-	if !ok {
-		return m, errors.New("the system does not report the memory of processes")
-	}
-	u := usage{
-		took: command.ProcessState.UserTime() + command.ProcessState.SystemTime(),
-		peak: uint64(resources.Maxrss) << 10, // Linux counts KiB
-	}
-	return measurement{u, time.Since(began), string(output)}, nil
 }

@@ -6,9 +6,7 @@ import (
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/anishathalye/porcupine"
 
@@ -18,16 +16,6 @@ import (
 
 // peerVariable names a history that this program checks with Porcupine, as a process whose use can be measured.
 const peerVariable = "CAPSIZE_BENCH_PORCUPINE"
-
-// peerHistories returns the key-value histories that Porcupine's module includes.
-func peerHistories(ctx context.Context) ([]string, error) {
-	list := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/anishathalye/porcupine")
-	where, err := list.Output()
-	if err != nil {
-		return nil, fmt.Errorf("find Porcupine (run this in the repository): %w", err)
-	}
-	return filepath.Glob(filepath.Join(strings.TrimSpace(string(where)), "test_data", "kv", "*.txt"))
-}
 
 func peer(ctx context.Context, path string) *exec.Cmd {
 	command := exec.CommandContext(ctx, os.Args[0])

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -44,7 +45,7 @@ func (b *bench) porcupineOnRegister(ctx context.Context) (answer, error) {
 	if b.register != nil {
 		return *b.register, nil
 	}
-	a, err := runInChild(ctx, "porcupine", strconv.Itoa(million/100), "20", "0.001")
+	a, err := runInChild(ctx, task{Name: "porcupine", Mix: defaultMix(million / 100)})
 	if err == nil {
 		b.register = &a
 	}
@@ -52,9 +53,9 @@ func (b *bench) porcupineOnRegister(ctx context.Context) (answer, error) {
 }
 
 // best returns the fastest of three children, which the rest of the machine disturbed least.
-func best(ctx context.Context, task string, args ...string) (fastest answer, err error) {
+func best(ctx context.Context, t task) (fastest answer, err error) {
 	for i := range 3 {
-		a, err := runInChild(ctx, task, args...)
+		a, err := runInChild(ctx, t)
 		if err != nil {
 			return a, err
 		}
@@ -67,7 +68,7 @@ func best(ctx context.Context, task string, args ...string) (fastest answer, err
 
 func memory(ctx context.Context, b *bench) error {
 	const target = 150 * time.Millisecond
-	ours, err := best(ctx, "check", strconv.Itoa(million))
+	ours, err := best(ctx, task{Name: "check", Mix: defaultMix(million)})
 	if err != nil {
 		return err
 	}
@@ -94,12 +95,12 @@ func diskLarge(ctx context.Context, b *bench) error {
 func fromDisk(ctx context.Context, b *bench, operations int, target time.Duration, memory uint64) error {
 	path := filepath.Join(b.dir, "history.jsonl")
 	defer func() { _ = os.Remove(path) }() // the directory is removed at the end
-	made, err := runInChild(ctx, "write", strconv.Itoa(operations), path)
+	made, err := runInChild(ctx, task{Name: "write", Mix: defaultMix(operations), Path: path})
 	if err != nil {
 		return err
 	}
 	fmt.Printf("   %s written in %s, %s\n", made.Detail, took(made.Took), mib(made.Peak))
-	ours, err := runInChild(ctx, "check-file", path)
+	ours, err := runInChild(ctx, task{Name: "check-file", Path: path})
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,9 @@ func fromDisk(ctx context.Context, b *bench, operations int, target time.Duratio
 func live(ctx context.Context, b *bench) error {
 	const target, growth = 5 * million, 1 << 20
 	for _, keys := range []int{1, 100} {
-		ours, err := best(ctx, "live", strconv.Itoa(million), strconv.Itoa(keys))
+		mix := defaultMix(million)
+		mix.Keys = keys
+		ours, err := best(ctx, task{Name: "live", Mix: mix})
 		if err != nil {
 			return err
 		}
@@ -129,7 +132,7 @@ func live(ctx context.Context, b *bench) error {
 			target: fmt.Sprintf("> %d M ops/s", target/million), met: ours.Verdict == "" && ours.rate() > target,
 		})
 	}
-	grown, err := runInChild(ctx, "live-growth", strconv.Itoa(million), strconv.Itoa(6*million))
+	grown, err := runInChild(ctx, task{Name: "live-growth", Mix: defaultMix(6 * million)})
 	if err != nil {
 		return err
 	}
@@ -143,12 +146,12 @@ func live(ctx context.Context, b *bench) error {
 
 func unresolved(ctx context.Context, b *bench) error {
 	const target = time.Second
-	ours, err := best(ctx, "unresolved")
+	ours, err := best(ctx, task{Name: "explain", Mix: behindUnresolved})
 	if err != nil {
 		return err
 	}
 	fmt.Printf("   %s\n", ours.Detail)
-	porcupine, err := runInChild(ctx, "porcupine-unresolved")
+	porcupine, err := runInChild(ctx, task{Name: "porcupine", Mix: behindUnresolved})
 	if err != nil {
 		return err
 	}
@@ -163,16 +166,16 @@ func unresolved(ctx context.Context, b *bench) error {
 
 func anyModel(ctx context.Context, b *bench) error {
 	const target, less = 20, 30
-	const operations, clients = "100000", "5"
-	empty, err := runInChild(ctx, "hold", operations, clients)
+	busy := traffic.Mix{Seed: 1, Operations: 100_000, Clients: 5, Keys: 1}
+	empty, err := runInChild(ctx, task{Name: "hold", Mix: busy})
 	if err != nil {
 		return err
 	}
-	ours, err := best(ctx, "search", operations, clients)
+	ours, err := best(ctx, task{Name: "search", Mix: busy})
 	if err != nil {
 		return err
 	}
-	porcupine, err := runInChild(ctx, "porcupine", operations, clients, "0")
+	porcupine, err := runInChild(ctx, task{Name: "porcupine", Mix: busy})
 	if err != nil {
 		return err
 	}

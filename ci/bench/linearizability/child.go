@@ -4,14 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"runtime"
 	"runtime/metrics"
-	"strings"
 	"sync"
-	"syscall"
 	"time"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
 // Each measurement runs in its own process on one processor, so that its memory use is only its own, and a
@@ -30,8 +31,7 @@ type answer struct {
 	Grown      int64     // growth of the heap in bytes, if measured
 	Compared   []compare // results of many histories
 
-	Peak uint64        `json:"-"` // bytes resident, of the whole process
-	CPU  time.Duration `json:"-"` // of the whole process
+	Peak uint64 `json:"-"` // bytes resident, of the whole process
 }
 
 // rate returns operations per second.
@@ -54,29 +54,25 @@ func (c clock) answer(operations int, verdict string) answer {
 
 const childLimit = 5 * time.Minute
 
-// runInChild runs one of the tasks in a child process.
-func runInChild(ctx context.Context, task string, args ...string) (a answer, err error) {
+// runInChild runs a task in a child process.
+func runInChild(ctx context.Context, t task) (a answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, childLimit)
 	defer cancel()
 	self, err := os.Executable()
 	if err != nil {
-		return a, fmt.Errorf("start a child for %s: %w", task, err)
+		return a, fmt.Errorf("start a child for %s: %w", t.Name, err)
 	}
-	child := exec.CommandContext(ctx, self, append([]string{"-child", task}, args...)...)
+	order, _ := json.Marshal(t) // It has only strings and finite numbers.
+	child := exec.CommandContext(ctx, self, "-child", string(order))
 	child.Env = append(os.Environ(), "GOMAXPROCS=1")
-	var complaint strings.Builder
-	child.Stderr = &complaint
-	output, err := child.Output()
+	measured, err := benchmark.Measure(child, 0)
 	if err != nil {
-		return a, fmt.Errorf("%s: %w: %s", task, err, complaint.String())
+		return a, err
 	}
-	if err := json.Unmarshal(output, &a); err != nil {
-		return a, fmt.Errorf("%s: invalid answer %q: %w", task, output, err)
+	if err := json.Unmarshal([]byte(measured.Output), &a); err != nil {
+		return a, fmt.Errorf("%s: invalid answer %q: %w", t.Name, measured.Output, err)
 	}
-	if usage, ok := child.ProcessState.SysUsage().(*syscall.Rusage); ok {
-		a.Peak = uint64(usage.Maxrss) << 10 // Linux counts KiB
-	}
-	a.CPU = child.ProcessState.UserTime() + child.ProcessState.SystemTime()
+	a.Peak = measured.Peak
 	return a, nil
 }
 
@@ -86,8 +82,7 @@ var replying sync.Mutex // never unlocked: only the first reply counts
 func reply(a answer) {
 	replying.Lock()
 	if err := json.NewEncoder(os.Stdout).Encode(a); err != nil {
-		fmt.Fprintln(os.Stderr, "answer:", err)
-		os.Exit(1)
+		log.Fatalln("answer:", err)
 	}
 	os.Exit(0)
 }

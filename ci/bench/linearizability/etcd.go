@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
@@ -30,11 +30,7 @@ const etcdHistories = 102
 
 func etcd(ctx context.Context, b *bench) error {
 	const target = 20
-	dir, err := etcdDir(ctx)
-	if err != nil {
-		return err
-	}
-	a, err := runInChild(ctx, "etcd", dir)
+	a, err := runInChild(ctx, task{Name: "etcd"})
 	if err != nil {
 		return err
 	}
@@ -70,19 +66,9 @@ func etcd(ctx context.Context, b *bench) error {
 // times returns how many times faster than Porcupine the search with a model is.
 func (c compare) times() float64 { return c.Porcupine.Seconds() / c.Search.Seconds() }
 
-// etcdDir returns the directory of the histories in Porcupine's module.
-func etcdDir(ctx context.Context) (string, error) {
-	where, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}",
-		"github.com/anishathalye/porcupine").Output()
-	if err != nil {
-		return "", fmt.Errorf("find Porcupine (run this in the repository): %w", err)
-	}
-	return filepath.Join(strings.TrimSpace(string(where)), "test_data", "jepsen"), nil
-}
-
-// eachHistory reads all histories of a directory, except those whose cluster did not start.
-func eachHistory(dir string, do func(name string, ops []registers.Op) error) error {
-	paths, err := filepath.Glob(filepath.Join(dir, "etcd_*.log"))
+// eachHistory reads the histories of etcd in Porcupine's module, except those whose cluster did not start.
+func eachHistory(ctx context.Context, do func(name string, ops []registers.Op) error) error {
+	paths, err := benchmark.PorcupineHistories(ctx, "jepsen/etcd_*.log")
 	if err != nil {
 		return err
 	}
@@ -101,24 +87,15 @@ func eachHistory(dir string, do func(name string, ops []registers.Op) error) err
 	return nil
 }
 
-// compareAll checks each history of a directory with each method.
-func compareAll(dir string) (answer, error) {
-	clock := begin()
-	operations := 0
-	var list []compare
-	err := eachHistory(dir, func(name string, ops []registers.Op) error {
+// compareAll checks each history of etcd with each method.
+func compareAll() (a answer, err error) {
+	err = eachHistory(context.Background(), func(name string, ops []registers.Op) error {
 		c, err := compareOne(ops)
 		c.Name = name
-		operations += len(ops)
-		list = append(list, c)
+		a.Compared = append(a.Compared, c)
 		return err
 	})
-	if err != nil {
-		return answer{}, err
-	}
-	a := clock.answer(operations, "")
-	a.Compared = list
-	return a, nil
+	return a, err
 }
 
 func compareOne(ops []registers.Op) (c compare, err error) {

@@ -14,12 +14,8 @@ import (
 // method returns the same verdict as Porcupine.
 func TestVerdictsOfEtcdHistoriesEqualPorcupines(t *testing.T) {
 	testenv.Slow(t)
-	dir, err := etcdDir(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
 	count, illegal, byValues := 0, 0, 0
-	err = eachHistory(dir, func(path string, ops []registers.Op) error {
+	err := eachHistory(t.Context(), func(path string, ops []registers.Op) error {
 		count++
 		model, history := model(), forPorcupine(ops)
 		want, values := search.Linearizable, registers.Linearizable

@@ -27,7 +27,7 @@ func main() {
 	child := flag.String("child", "", "internal: the task of a child process")
 	flag.Parse()
 	if *child != "" {
-		work(*child, flag.Args())
+		work(*child)
 		return
 	}
 	wanted := names()

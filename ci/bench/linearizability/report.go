@@ -5,6 +5,8 @@ import (
 	"os"
 	"text/tabwriter"
 	"time"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
 // bench has the results.
@@ -22,15 +24,8 @@ type row struct {
 
 func (b *bench) add(r row) {
 	fmt.Printf("   %s: %s; Porcupine %s; ratio %s; target %s: %s\n", r.what, r.ours, r.porcupine,
-		r.ratio, r.target, r.status())
+		r.ratio, r.target, benchmark.Status(r.met))
 	b.rows = append(b.rows, r)
-}
-
-func (r *row) status() string {
-	if r.met {
-		return "met"
-	}
-	return "MISSED"
 }
 
 // report prints the table and reports whether all targets were met.
@@ -40,7 +35,7 @@ func (b *bench) report() bool {
 	row := func(cells ...any) { _, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", cells...) } // Flush returns the error
 	row("benchmark", "Capsize", "Porcupine", "ratio", "target", "")
 	for _, r := range b.rows {
-		row(r.what, r.ours, r.porcupine, r.ratio, r.target, r.status())
+		row(r.what, r.ours, r.porcupine, r.ratio, r.target, benchmark.Status(r.met))
 		met = met && r.met
 	}
 	if err := w.Flush(); err != nil {

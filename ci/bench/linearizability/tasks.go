@@ -3,10 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
+	"encoding/json"
+	"log"
 	"os"
 	"runtime"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,57 +20,43 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 )
 
-// tasks are the tasks of child processes.
-var tasks = map[string]func(args []string) (answer, error){
-	"check":      func(args []string) (answer, error) { return check(defaultMix(number(args[0]))), nil },
-	"write":      func(args []string) (answer, error) { return write(defaultMix(number(args[0])), args[1]) },
-	"check-file": func(args []string) (answer, error) { return checkFile(args[0]) },
-	"live":       func(args []string) (answer, error) { return liveRate(number(args[0]), number(args[1])), nil },
-	"live-growth": func(args []string) (answer, error) {
-		return liveGrowth(number(args[0]), number(args[1])), nil
-	},
-	"unresolved":           func([]string) (answer, error) { return explained(), nil },
-	"porcupine-unresolved": func([]string) (answer, error) { return runPorcupine(registerOps(behindUnresolved)), nil },
-	"hold":                 func(args []string) (answer, error) { return hold(busy(args)), nil },
-	"search":               func(args []string) (answer, error) { return searched(busy(args)), nil },
-	"porcupine":            porcupineOnTraffic,
-	"etcd":                 func(args []string) (answer, error) { return compareAll(args[0]) },
+// task is what a child process does. Path is the file of its history, if it has one.
+type task struct {
+	Name string
+	Mix  traffic.Mix
+	Path string
 }
 
-// work runs one task and exits.
-func work(task string, args []string) {
-	do := tasks[task]
-	if do == nil {
-		fmt.Fprintf(os.Stderr, "no task %q\n", task)
-		os.Exit(64)
+// tasks has the function for the name of each task.
+var tasks = map[string]func(task) (answer, error){
+	"check":       func(t task) (answer, error) { return check(t.Mix), nil },
+	"write":       func(t task) (answer, error) { return write(t.Mix, t.Path) },
+	"check-file":  func(t task) (answer, error) { return checkFile(t.Path) },
+	"live":        func(t task) (answer, error) { return liveRate(t.Mix), nil },
+	"live-growth": func(t task) (answer, error) { return liveGrowth(million, t.Mix), nil },
+	"explain":     func(t task) (answer, error) { return explained(t.Mix), nil },
+	"hold":        func(t task) (answer, error) { return hold(registerOps(t.Mix)), nil },
+	"search":      func(t task) (answer, error) { return searched(registerOps(t.Mix)), nil },
+	"porcupine":   func(t task) (answer, error) { return runPorcupine(registerOps(t.Mix)), nil },
+	"etcd":        func(task) (answer, error) { return compareAll() },
+}
+
+// work runs the task that the parent has encoded, and exits.
+func work(order string) {
+	var t task
+	if json.Unmarshal([]byte(order), &t) != nil || tasks[t.Name] == nil {
+		log.Fatalf("no task %q", order)
 	}
-	a, err := do(args)
+	a, err := tasks[t.Name](t)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "%s: %v\n", task, err)
-		os.Exit(1)
+		log.Fatalf("%s: %v", t.Name, err)
 	}
 	reply(a)
 }
 
-// number parses an argument that this program has written.
-func number(text string) int {
-	n, err := strconv.Atoi(text)
-	if err != nil {
-		panic(err)
-	}
-	return n
-}
-
-const crashed = 0.001
-
 // defaultMix is the history of most benchmarks.
 func defaultMix(operations int) traffic.Mix {
-	return traffic.Mix{Seed: 1, Operations: operations, Clients: 20, Keys: 1, Crashed: crashed}
-}
-
-// busy returns a history of a few clients in which every request is answered.
-func busy(args []string) []registers.Op {
-	return registerOps(traffic.Mix{Seed: 1, Operations: number(args[0]), Clients: number(args[1]), Keys: 1})
+	return traffic.Mix{Seed: 1, Operations: operations, Clients: 20, Keys: 1, Crashed: 0.001}
 }
 
 // behindUnresolved is a history that ends with an impossible read, after 20 writes that are never answered.
@@ -142,9 +128,7 @@ func checkFile(path string) (answer, error) {
 }
 
 // liveRate feeds a history in memory to an online check. The verdict is the alarm, if there is one.
-func liveRate(operations, keys int) answer {
-	m := defaultMix(operations)
-	m.Keys = keys
+func liveRate(m traffic.Mix) answer {
 	events := allEvents(m)
 	judge := checker().Live()
 	alarm := ""
@@ -155,16 +139,16 @@ func liveRate(operations, keys int) answer {
 			break
 		}
 	}
-	return c.answer(operations, alarm+strings.Join(judge.Unjudged(), "; "))
+	return c.answer(m.Operations, alarm+strings.Join(judge.Unjudged(), "; "))
 }
 
 // liveGrowth feeds an online check with a history that is never in memory, and measures the growth of the
 // heap between the first operations and the end.
-func liveGrowth(first, operations int) answer {
+func liveGrowth(first int, m traffic.Mix) answer {
 	judge := checker().Live()
 	alarm, before := "", int64(0)
 	c := begin()
-	defaultMix(operations).Generate(func(e *histories.Event) {
+	m.Generate(func(e *histories.Event) {
 		if a := judge.Event(e); a != nil {
 			alarm = cmp.Or(alarm, a.Why)
 		}
@@ -172,7 +156,7 @@ func liveGrowth(first, operations int) answer {
 			before = heapAfterGC()
 		}
 	})
-	a := c.answer(operations, alarm+strings.Join(judge.Unjudged(), "; "))
+	a := c.answer(m.Operations, alarm+strings.Join(judge.Unjudged(), "; "))
 	a.Grown = heapAfterGC() - before
 	runtime.KeepAlive(judge)
 	return a
@@ -184,8 +168,8 @@ func heapAfterGC() int64 {
 	return int64(heap())
 }
 
-func explained() answer {
-	run := &checkers.Run{Nodes: []string{"n1"}, History: allEvents(behindUnresolved)}
+func explained(m traffic.Mix) answer {
+	run := &checkers.Run{Nodes: []string{"n1"}, History: allEvents(m)}
 	c := begin()
 	result := checker().Check(context.Background(), run)
 	a := c.answer(checkers.Find[*checkers.LinearizabilityEvidence](result).Operations, string(result.Verdict))
@@ -208,17 +192,6 @@ func searched(ops []registers.Op) answer {
 	c := begin()
 	found := search.Check(context.Background(), search.Model{Model: model()}, history, search.Limits{})
 	return c.answer(len(ops), found.Outcome.String())
-}
-
-// porcupineOnTraffic lets Porcupine check a history. The arguments are the numbers of operations and clients,
-// and the share of indeterminate operations.
-func porcupineOnTraffic(args []string) (answer, error) {
-	share, err := strconv.ParseFloat(args[2], 64)
-	if err != nil {
-		return answer{}, err
-	}
-	m := traffic.Mix{Seed: 1, Operations: number(args[0]), Clients: number(args[1]), Keys: 1, Crashed: share}
-	return runPorcupine(registerOps(m)), nil
 }
 
 // historyModel returns the register for the checker, whose inputs are histories.Operation.

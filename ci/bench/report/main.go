@@ -43,17 +43,13 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 	if err := makeRun(ctx, checker, dir, operations); err != nil {
 		return false, err
 	}
-	made, busy, err := report(ctx, checker, dir)
+	made, err := report(ctx, checker, dir)
 	if err != nil {
 		return false, err
 	}
-	page := filepath.Join(dir, "report.html")
-	info, err := os.Stat(page)
-	if err != nil {
-		return false, err
-	}
-	page, err = filepath.Abs(page)
-	if err != nil {
+	page, pathErr := filepath.Abs(filepath.Join(dir, "report.html"))
+	info, statErr := os.Stat(page)
+	if err := errors.Join(pathErr, statErr); err != nil {
 		return false, err
 	}
 	s, err := measureInBrowser(ctx, page)
@@ -69,14 +65,12 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	met = true
 	line := func(what, target, measured string, ok bool) {
-		status := "met"
-		if !ok {
-			status, met = "MISSED", false
-		}
-		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", what, target, measured, status)
+		met = met && ok
+		_, _ = fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", what, target, measured, benchmark.Status(ok))
 	}
 	line("report generated", "< "+generatedIn.String(),
-		fmt.Sprintf("%.2f s, %.2f s of CPU time", made.Seconds(), busy.Seconds()), made < generatedIn)
+		fmt.Sprintf("%.2f s, %.2f s of CPU time", made.Elapsed.Seconds(), made.Processor.Seconds()),
+		made.Elapsed < generatedIn)
 	line("report.html", fmt.Sprintf("< %.1f MB", maxBytes/1e6), fmt.Sprintf("%.2f MB", float64(info.Size())/1e6),
 		info.Size() < maxBytes)
 	line("opened, time axis ready", "< "+openIn.String(), s.Opened.Round(time.Millisecond).String(), s.Opened < openIn)
@@ -86,29 +80,18 @@ func run(ctx context.Context, checker, dir string, operations int) (met bool, er
 	return met, table.Flush()
 }
 
-// report returns the shortest time of the whole command, and its CPU time.
-func report(ctx context.Context, checker, dir string) (least, busy time.Duration, err error) {
-	for range 3 {
-		command := exec.CommandContext(ctx, checker, "report", dir)
-		began := time.Now()
-		if err := invalid(command); err != nil {
-			return 0, 0, err
+// report returns the fastest of three runs of the whole command, which must exit with the status of an invalid run.
+func report(ctx context.Context, checker, dir string) (fastest benchmark.Measurement, err error) {
+	for i := range 3 {
+		m, err := benchmark.Measure(exec.CommandContext(ctx, checker, "report", dir), 1)
+		if err != nil {
+			return m, err
 		}
-		if took := time.Since(began); least == 0 || took < least {
-			least, busy = took, command.ProcessState.UserTime()+command.ProcessState.SystemTime()
+		if i == 0 || m.Elapsed < fastest.Elapsed {
+			fastest = m
 		}
 	}
-	return least, busy, nil
-}
-
-// invalid runs a command that must exit with the status of an invalid run.
-func invalid(command *exec.Cmd) error {
-	output, err := command.CombinedOutput()
-	var status *exec.ExitError
-	if !errors.As(err, &status) || status.ExitCode() != 1 {
-		return fmt.Errorf("%s: want exit status 1 for an invalid run: %w: %s", command, err, output)
-	}
-	return nil
+	return fastest, nil
 }
 
 // makeRun writes a run directory and checks it.
@@ -136,5 +119,6 @@ func makeRun(ctx context.Context, checker, dir string, operations int) error {
 	if err := traffic.WriteFile(filepath.Join(dir, "history.jsonl"), started, events); err != nil {
 		return err
 	}
-	return invalid(exec.CommandContext(ctx, checker, "check", dir))
+	_, err = benchmark.Measure(exec.CommandContext(ctx, checker, "check", dir), 1)
+	return err
 }

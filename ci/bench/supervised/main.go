@@ -18,6 +18,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 )
 
 func main() {
@@ -63,14 +65,10 @@ func (c *cost) add(seed int, cluster string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(runs) }() // what remains only takes space
-	test := testOf(seed, cluster, runs)
-	began := time.Now()
-	if out, err := test.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", test, err, out)
-	}
-	c.elapsed += time.Since(began)
-	c.processor += test.ProcessState.UserTime() + test.ProcessState.SystemTime()
-	return nil
+	test, err := benchmark.Measure(testOf(seed, cluster, runs), 0)
+	c.elapsed += test.Elapsed
+	c.processor += test.Processor
+	return err
 }
 
 func (c *cost) print(name string, tests int) {

@@ -3,13 +3,16 @@ package benchmark
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
+	"time"
 )
 
 // Run calls run with a temporary directory below parent, and a context that Ctrl-C ends. It exits with status 1 if run
@@ -60,4 +63,48 @@ func buildChecker(ctx context.Context, dir string) (string, error) {
 		return "", fmt.Errorf("build the checker (run this in the repository): %w: %s", err, output)
 	}
 	return filepath.Join(dir, "checker"), nil
+}
+
+// Measurement is one run of a command.
+type Measurement struct {
+	Processor, Elapsed time.Duration
+	Peak               uint64 // bytes
+	Output             string
+}
+
+// Measure runs a command that must exit with a status.
+func Measure(command *exec.Cmd, status int) (Measurement, error) {
+	began := time.Now()
+	output, err := command.CombinedOutput()
+	state := command.ProcessState
+	if state.ExitCode() != status {
+		unwanted := fmt.Errorf("%s: exit status %d, want %d: %s", command, state.ExitCode(), status, output)
+		return Measurement{}, errors.Join(unwanted, err)
+	}
+	return Measurement{
+		Processor: state.UserTime() + state.SystemTime(), Elapsed: time.Since(began), Output: string(output),
+		Peak: uint64(state.SysUsage().(*syscall.Rusage).Maxrss) << 10, // Linux counts KiB
+	}, nil
+}
+
+func (m Measurement) String() string {
+	return fmt.Sprintf("%.3f s, %d MiB", m.Processor.Seconds(), m.Peak>>20)
+}
+
+// Status says whether a target was met.
+func Status(isMet bool) string {
+	if isMet {
+		return "met"
+	}
+	return "MISSED"
+}
+
+// PorcupineHistories returns the files that match a pattern among the histories in Porcupine's module.
+func PorcupineHistories(ctx context.Context, pattern string) ([]string, error) {
+	list := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "github.com/anishathalye/porcupine")
+	where, err := list.Output()
+	if err != nil {
+		return nil, fmt.Errorf("find Porcupine (run this in the repository): %w", err)
+	}
+	return filepath.Glob(filepath.Join(strings.TrimSpace(string(where)), "test_data", pattern))
 }
