@@ -5,7 +5,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -33,14 +32,9 @@ func main() {
 // levelDependent returns the packages whose test program has a call of testing.Short, in whichever package.
 func levelDependent(list io.Reader) (paths []string, err error) {
 	asking := make(map[string]bool)
-	decoder := json.NewDecoder(list)
-	for {
+	for decoder := json.NewDecoder(list); decoder.More(); {
 		var p listedPackage
-		err := decoder.Decode(&p)
-		if errors.Is(err, io.EOF) {
-			return paths, nil
-		}
-		if err != nil {
+		if err := decoder.Decode(&p); err != nil {
 			return nil, err
 		}
 		tested, isProgram := strings.CutSuffix(p.ImportPath, ".test")
@@ -53,6 +47,7 @@ func levelDependent(list io.Reader) (paths []string, err error) {
 			return nil, err
 		}
 	}
+	return paths, nil
 }
 
 func (p *listedPackage) asksForLevel() (bool, error) {

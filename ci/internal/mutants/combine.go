@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Selector is the environment variable that selects the mutant of a program with several.
@@ -47,10 +48,7 @@ func (c *combination) add(mutant string, original, patched map[string]*source) b
 		added: make(map[string]string)}
 	for name, after := range patched {
 		before := original[name]
-		if before == nil {
-			return false // a new file
-		}
-		if !trial.compare(name, before, after, mutant) {
+		if before == nil || !trial.compare(name, before, after, mutant) { // A new file cannot be selected.
 			return false
 		}
 	}
@@ -60,7 +58,7 @@ func (c *combination) add(mutant string, original, patched map[string]*source) b
 		}
 	}
 	for name, file := range trial.files {
-		c.merge(name, file, trial.added)
+		c.merge(name, file)
 	}
 	maps.Copy(c.added, trial.added)
 	c.mutants = trial.mutants
@@ -92,12 +90,9 @@ func (c *combination) compare(name string, before, after *source, mutant string)
 			}
 		}
 	}
-	known := before.imports()
-	for _, line := range after.imports() {
-		if !slices.Contains(known, line) {
-			file.imports = append(file.imports, line)
-		}
-	}
+	file.imports = slices.DeleteFunc(after.imports(), func(line string) bool {
+		return slices.Contains(before.imports(), line)
+	})
 	return true
 }
 
@@ -133,7 +128,7 @@ func (c *combination) extend(name string, f *combined, at string, after *source,
 }
 
 // merge adds the changes of one more mutant to a file.
-func (c *combination) merge(name string, more *combined, added map[string]string) {
+func (c *combination) merge(name string, more *combined) {
 	file := c.files[name]
 	if file == nil {
 		c.files[name] = more
@@ -144,9 +139,7 @@ func (c *combination) merge(name string, more *combined, added map[string]string
 	}
 	for at, fields := range more.fields {
 		for _, field := range fields {
-			if !slices.Contains(file.fields[at], field) {
-				file.fields[at] = append(file.fields[at], field)
-			}
+			file.fields[at] = lists.AppendNew(file.fields[at], field)
 		}
 	}
 	for _, text := range more.rest {
@@ -156,9 +149,7 @@ func (c *combination) merge(name string, more *combined, added map[string]string
 		}
 	}
 	for _, line := range more.imports {
-		if !slices.Contains(file.imports, line) {
-			file.imports = append(file.imports, line)
-		}
+		file.imports = lists.AppendNew(file.imports, line)
 	}
 }
 

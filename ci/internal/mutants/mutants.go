@@ -153,39 +153,29 @@ func parse(name string, data []byte) (Mutant, error) {
 }
 
 func (m *Mutant) set(key, value string) error {
+	texts := map[string]*string{
+		"Breaks": &m.Breaks, "Correct": &m.Correct, "Layer": &m.Layer, "Visible-to": &m.Visible, "Source": &m.Source,
+		"Workload": &m.Workload, "Schedule": &m.Schedule, "Rule": &m.Rule, "Needs": &m.Needs,
+	}
+	if text := texts[key]; text != nil {
+		*text = value
+		return nil
+	}
 	switch key {
-	case "Breaks":
-		m.Breaks = value
-	case "Correct":
-		m.Correct = value
-	case "Layer":
-		m.Layer = value
-	case "Visible-to":
-		m.Visible = value
-	case "Source":
-		m.Source = value
 	case "Caught-by":
 		m.CaughtBy = list(value)
-	case "Workload":
-		m.Workload = value
 	case "Nemesis":
 		m.Nemesis = list(value)
-	case "Schedule":
-		m.Schedule = value
 	case "Groups":
 		var err error
 		if m.Groups, err = strconv.Atoi(value); err != nil || m.Groups < 1 {
 			return fmt.Errorf("header key Groups: %q: want a number from 1", value)
 		}
-	case "Rule":
-		m.Rule = value
 	case "Plan":
 		m.Keys = value
 		if _, err := m.applyKeys(new(harness.Plan)); err != nil {
 			return fmt.Errorf("header key Plan: %w", err)
 		}
-	case "Needs":
-		m.Needs = value
 	default:
 		return fmt.Errorf("header key %q: want Breaks, Correct, Layer, Source, Visible-to, Caught-by, Workload, "+
 			"Nemesis, Schedule, Groups, Rule, Plan or Needs", key)

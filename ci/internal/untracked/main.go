@@ -7,7 +7,6 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -37,20 +36,16 @@ func main() {
 }
 
 func untracked(list io.Reader) (paths []string, err error) {
-	decoder := json.NewDecoder(list)
-	for {
+	for decoder := json.NewDecoder(list); decoder.More(); {
 		var p listedPackage
-		err := decoder.Decode(&p)
-		if errors.Is(err, io.EOF) {
-			return paths, nil
-		}
-		if err != nil {
+		if err := decoder.Decode(&p); err != nil {
 			return nil, err
 		}
 		if p.startsProcesses() || slices.ContainsFunc(slices.Concat(p.TestGoFiles, p.XTestGoFiles), p.actsEarly) {
 			paths = append(paths, p.ImportPath)
 		}
 	}
+	return paths, nil
 }
 
 // startsProcesses reports whether the tests import a package that is there to start programs.
