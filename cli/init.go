@@ -1,13 +1,13 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -213,7 +213,7 @@ func createFiles(out io.Writer, missing []projectFile, ci workflow) error {
 		}
 	}
 	for _, file := range missing {
-		if err := file.create(); err != nil {
+		if err := files.Create(file.path, 0o644, bytes.NewReader(file.text)); err != nil {
 			return err
 		}
 		fmt.Fprintln(out, strings.TrimSuffix("created "+file.path+": "+file.next, ": "))
@@ -222,18 +222,6 @@ func createFiles(out io.Writer, missing []projectFile, ci workflow) error {
 		fmt.Fprintln(out, unpinnedWarning)
 	}
 	return nil
-}
-
-func (f projectFile) create() error {
-	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
-		return err
-	}
-	file, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(f.text)
-	return errors.Join(err, file.Close())
 }
 
 func writeTrials(out io.Writer, trials []command.Trial) (wrong int) {

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // referenceFile is the system file in a repository of the reference node.
@@ -20,9 +23,5 @@ func copyReferenceNode(ctx context.Context, dir string) error {
 		return err
 	}
 	text = append(text, "install: [go, build, -o, raftnode, ../cmd/raftnode]\n"...)
-	path := filepath.Join(dir, referenceFile)
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(path, text, 0o644)
+	return files.Create(filepath.Join(dir, referenceFile), 0o644, bytes.NewReader(text))
 }

@@ -33,3 +33,11 @@ func MovePaths(text, from, to string) string {
 	path := regexp.MustCompile(`(^|[^\w./-])` + regexp.QuoteMeta(from) + `($|[^\w.-])`)
 	return path.ReplaceAllString(text, "${1}"+strings.ReplaceAll(to, "$", "$$")+"${2}")
 }
+
+// Resolve returns the path of a file that is named relative to dir. It does not change an absolute or empty path.
+func Resolve(dir, path string) string {
+	if dir == "" || path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(dir, path)
+}

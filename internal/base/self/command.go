@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -30,17 +31,8 @@ func invocation(file string, info *debug.BuildInfo, lookPath func(string) (strin
 	case strings.Contains(file, string(filepath.Separator)+"go-build") && info != nil: // "go run" removes the file
 		return "go run " + info.Path
 	}
-	if found, err := lookPath(name); err == nil && sameFile(found, file) {
+	if found, err := lookPath(name); err == nil && files.Same(found, file) {
 		return name
 	}
 	return words.Shell(file)
-}
-
-func sameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
 }

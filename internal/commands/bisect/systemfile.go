@@ -1,6 +1,7 @@
 package bisect
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -101,10 +102,7 @@ func (f *systemFile) addClient(users, commits string) error {
 		if err != nil {
 			return err
 		}
-		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(to, content, info.Mode().Perm()); err != nil {
+		if err := files.Create(to, info.Mode().Perm(), bytes.NewReader(content)); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
 )
 
 // limits bound what an archive unpacks to.
@@ -29,12 +30,12 @@ var (
 const maxNameBytes = 1024
 
 // pack writes local files, by their names in the archive, as a compressed tar file.
-func pack(w io.Writer, files map[string]string) error {
+func pack(w io.Writer, paths map[string]string) error {
 	compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 	archive := tar.NewWriter(compressed)
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if err := packFile(archive, name, files[name]); err != nil {
-			return fmt.Errorf("pack %s: %w", files[name], err)
+	for _, name := range slices.Sorted(maps.Keys(paths)) {
+		if err := packFile(archive, name, paths[name]); err != nil {
+			return fmt.Errorf("pack %s: %w", paths[name], err)
 		}
 	}
 	if err := errors.Join(archive.Close(), compressed.Close()); err != nil {
@@ -85,7 +86,7 @@ func unpack(r io.Reader, dir string, most limits) error {
 			return fmt.Errorf("the archive has more than %s or %d files", most.bytes, most.files)
 		}
 		left -= header.Size
-		if err := createFile(filepath.Join(dir, header.Name), fs.FileMode(0o644|header.Mode&0o111), archive); err != nil {
+		if err := files.Create(filepath.Join(dir, header.Name), fs.FileMode(0o644|header.Mode&0o111), archive); err != nil {
 			return fmt.Errorf("unpack %s: %w", header.Name, err)
 		}
 	}
@@ -99,16 +100,4 @@ func readChecksum(compressed *gzip.Reader) error {
 		return nil
 	}
 	return errors.Join(errors.New("the archive does not end properly"), err)
-}
-
-func createFile(path string, mode fs.FileMode, content io.Reader) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return err
-	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, content)
-	return errors.Join(err, file.Close())
 }

@@ -56,8 +56,8 @@ func (j *Job) absolute(path string) string {
 
 // addName lets the workers translate a path that the user may have written.
 func (j *Job) addName(path string) {
-	if filepath.IsAbs(path) && filepath.Dir(path) != path && !slices.Contains(j.Task.Absolute, path) {
-		j.Task.Absolute = append(j.Task.Absolute, path)
+	if filepath.IsAbs(path) && filepath.Dir(path) != path {
+		j.Task.Absolute = lists.AppendNew(j.Task.Absolute, path)
 	}
 }
 
@@ -238,9 +238,7 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 		}
 	}
 	return j.AddFiles(ctx, spec.Directory, slices.DeleteFunc(spec.Client.Program, func(word string) bool {
-		if !filepath.IsAbs(word) {
-			word = filepath.Join(spec.Directory, word)
-		}
+		word = files.Resolve(spec.Directory, word)
 		info, err := os.Stat(word) // the image has its own interpreters
 		return err != nil || !info.Mode().IsRegular() || strings.HasPrefix(word, "/usr/bin/") || filepath.Dir(word) == "/bin"
 	})...)

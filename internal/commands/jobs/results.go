@@ -28,11 +28,10 @@ import (
 
 // Results are what the workers of a Job have returned. Its methods join them to the result of one command.
 type Results struct {
-	runs    string
-	client  kubectl.Client
-	collect bool
-	parts   []*part  // at least one
-	lost    []string // why the other workers have none
+	runs   string
+	client kubectl.Client
+	parts  []*part  // at least one
+	lost   []string // why the other workers have none
 }
 
 // part is the directory of runs of one worker, on this machine.
@@ -59,7 +58,7 @@ func (p *part) readResult() error {
 }
 
 func (r *run) results() *Results {
-	results := &Results{runs: r.Runs, client: r.Client, collect: r.Task.Collect}
+	results := &Results{runs: r.Runs, client: r.Client}
 	for i, w := range r.workers {
 		switch {
 		case w.part == nil && w.found:

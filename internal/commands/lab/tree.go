@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"bytes"
 	"fmt"
 	"go/parser"
 	"go/token"
@@ -178,11 +179,7 @@ func writeModule(dir string, texts map[string][]byte) error {
 		return err
 	}
 	for name, text := range texts {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return err
-		}
-		if err := os.WriteFile(path, text, 0o644); err != nil {
+		if err := files.Create(filepath.Join(dir, name), 0o644, bytes.NewReader(text)); err != nil {
 			return err
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/commands/corpus"
@@ -49,10 +50,8 @@ type Control struct {
 
 // String returns the differences from the plan.
 func (c *Control) String() string {
-	return strings.Join(slices.DeleteFunc(slices.Concat([]string{c.System, c.SystemVersion}, c.NodeEnv),
-		func(s string) bool {
-			return s == ""
-		}), " ")
+	parts := append([]string{c.System, c.SystemVersion}, c.NodeEnv...)
+	return strings.Join(lists.Filter(parts, func(part string) bool { return part != "" }), " ")
 }
 
 // Load reads the cases of a directory, or only those with the given names.

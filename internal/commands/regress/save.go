@@ -75,9 +75,7 @@ func placeOf(dir string) (place, error) {
 	if err != nil {
 		return place{}, fmt.Errorf("find %s: %w", dir, err)
 	}
-	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(working, dir)
-	}
+	dir = files.Resolve(working, dir)
 	checkout, found := files.Checkout(dir)
 	if !found {
 		checkout = working

@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // here stands for the directory of a saved test in the values of its plan.
@@ -21,8 +20,6 @@ const here = "${HERE}"
 type Saved struct {
 	Name string       // of its directory
 	Plan harness.Plan // with the absolute paths of this checkout
-	// Version is that of Capsize when the test failed, and empty if that is unknown.
-	Version string
 }
 
 // HasSaved reports whether a directory has saved tests.
@@ -55,8 +52,7 @@ func LoadSaved(dir string, names []string) ([]Saved, error) {
 		if err != nil {
 			return nil, &harness.UsageError{Reason: fmt.Sprintf("the regression test %s: %v", name, err)}
 		}
-		version, _ := rundir.PlanVersion(harness.Directory(filepath.Join(dir, name)).Plan())
-		tests = append(tests, Saved{Name: name, Plan: plan, Version: version})
+		tests = append(tests, Saved{Name: name, Plan: plan})
 	}
 	return tests, nil
 }
@@ -71,11 +67,8 @@ func loadPlan(dir string) (harness.Plan, error) {
 		return plan, err
 	}
 	plan = secrets.Rewrite(plan, func(text string) string { return strings.ReplaceAll(text, here, dir) })
-	for _, path := range []*string{&plan.Schedule, &plan.SystemFile} {
-		if *path != "" && !filepath.IsAbs(*path) {
-			*path = filepath.Join(dir, *path)
-		}
-	}
+	plan.Schedule = files.Resolve(dir, plan.Schedule)
+	plan.SystemFile = files.Resolve(dir, plan.SystemFile)
 	harness.ResolveSystem(&plan, dir)
 	harness.LocateWorkingCopy(&plan, dir)
 	plan.KeepFormerRelease() // The user may have removed the comments by which LoadPlan recognizes a saved plan.

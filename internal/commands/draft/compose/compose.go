@@ -245,9 +245,7 @@ func buildOf(project *types.Project, service types.ServiceConfig) Build {
 		return Build{}
 	}
 	build := Build{Context: from.Context, Dockerfile: from.Dockerfile, Target: from.Target, Args: from.Args.ToMapping()}
-	if build.Dockerfile != "" && !filepath.IsAbs(build.Dockerfile) {
-		build.Dockerfile = filepath.Join(build.Context, build.Dockerfile)
-	}
+	build.Dockerfile = files.Resolve(build.Context, build.Dockerfile)
 	return build
 }
 

@@ -11,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/compression"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
@@ -157,10 +158,7 @@ func (c *sizeCheck) pathsIn(node *yaml.Node, dir string) (paths []string) {
 		if err != nil || path == "" {
 			continue // The library reports that.
 		}
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(dir, path)
-		}
-		paths = append(paths, path)
+		paths = append(paths, files.Resolve(dir, path))
 	}
 	return paths
 }
