@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
@@ -17,7 +18,7 @@ func LoadDigest(d Directory) (rundir.Digest, error) {
 		return digest, nil
 	}
 	damaged := !errors.As(err, new(*fs.PathError)) // it was read, but not understood
-	plan, err := planOf(d)
+	plan, err := plans.OfRun(d)
 	if err != nil && (!damaged || errors.Is(err, fs.ErrNotExist)) {
 		return digest, err
 	}

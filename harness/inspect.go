@@ -21,19 +21,11 @@ func Inspect(ctx context.Context, plan Plan, at time.Time, node string, command 
 	if !isSupervised(&plan) {
 		return &UsageError{Reason: "only a program that runs under the supervisor can be stopped at a given time"}
 	}
-	p, err := resolveToRun(&plan)
+	p, planned, err := RunOptions{}.prepare(plan)
 	if err != nil {
 		return err
 	}
-	p.applyDefaults()
 	if err := oneOf("node", node, p.NodeNames()); err != nil {
-		return err
-	}
-	planned, err := RunOptions{}.validateHere(p)
-	if err != nil {
-		return err
-	}
-	if err := p.resolveSecrets(); err != nil {
 		return err
 	}
 	defer secrets.BeginRun()()

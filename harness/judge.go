@@ -56,7 +56,7 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if r.Run, err = rundir.Load(dir); err != nil {
 		return nil, err
 	}
-	plan, err := planOf(dir)
+	plan, err := plans.OfRun(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -81,15 +81,6 @@ func loadRun(dir Directory) (r *recorded, err error) {
 		}
 	}
 	return r, nil
-}
-
-// planOf reads the plan of a run, and lets it name the copy of the system file.
-func planOf(dir Directory) (Plan, error) {
-	plan, err := plans.Load(dir.Plan())
-	if plan.HasSystemFile() {
-		plan.SystemFile = dir.System()
-	}
-	return plan, err
 }
 
 // judgeOptions returns what the plan and its system promise. The checkers write their pictures to dir.
@@ -129,6 +120,7 @@ func limitsOf(plan *Plan, dir Directory) checkers.Limits {
 	return limits
 }
 
+// judge returns the judgement of the run, without its secrets.
 func (r *recorded) judge(ctx context.Context) *Judgement {
 	j := verdict.Judge(ctx, r.Run, r.options)
 	if j.Status == StatusInvalid {
@@ -138,13 +130,7 @@ func (r *recorded) judge(ctx context.Context) *Judgement {
 		j.Notes = append(j.Notes, caveat)
 		j.Caveats = append(j.Caveats, caveat)
 	}
-	return j
-}
-
-// saveJudgement judges the run, and writes verdict.json.
-func (r *recorded) saveJudgement(ctx context.Context) (*Judgement, error) {
-	judgement := masked(r.Dir, r.judge(ctx))
-	return judgement, rundir.SaveJudgement(r.Dir, judgement)
+	return masked(r.Dir, j)
 }
 
 // writeReports writes the digest and the reports of a judged run.

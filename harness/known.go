@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -38,11 +38,7 @@ func ReadKnownFiles(p *Plan, dir string) error {
 			items = append(items, item)
 			continue
 		}
-		path := item
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(dir, path)
-		}
-		text, err := yamlfile.Read(path)
+		text, err := yamlfile.Read(files.Resolve(dir, item))
 		if err != nil {
 			return InvalidValue("known", item, shippedFindings+", or a YAML file with a list of entries: "+err.Error())
 		}
@@ -110,17 +106,13 @@ func ownKnown(p Plan) (all known.List, err error) {
 	if err := ReadKnownFiles(&p, ""); err != nil {
 		return nil, err
 	}
-	isListed := make(map[known.Entry]bool)
 	for _, item := range p.Known {
 		entries, err := entriesOfItem(&p, item)
 		if err != nil && !errors.Is(err, yamlfile.ErrEmptyValue) {
 			return nil, invalid("known", item, err.Error())
 		}
 		for _, entry := range entries {
-			if !isListed[entry] {
-				isListed[entry] = true
-				all = append(all, entry)
-			}
+			all = lists.AppendNew(all, entry)
 		}
 	}
 	return all, nil

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
@@ -47,13 +48,9 @@ func invalid(key, value, reason string) error {
 // It then reads the system file, whose ready-limit replaces the default one. The plan and its copies keep that file, so
 // all tests of a search use the same text.
 func ResolveSystem(p *Plan, dir string) {
-	if path := p.System; isSystemFile(path) {
-		if dir != "" && !filepath.IsAbs(path) {
-			path = filepath.Join(dir, path)
-		}
-		if p.SystemFile == "" || p.SystemFile == path { // Validate rejects two different files
-			p.System, p.SystemFile = plankey.SystemOfFile, path
-		}
+	path := files.Resolve(dir, p.System)
+	if isSystemFile(p.System) && (p.SystemFile == "" || p.SystemFile == path) { // Validate rejects two different files
+		p.System, p.SystemFile = plankey.SystemOfFile, path
 	}
 	KeepSystemFile(p)
 	if p.ReadyLimit == DefaultPlan().ReadyLimit {
@@ -89,12 +86,10 @@ func Clusters() []string { return slices.Clone(clusterKinds) }
 
 var clusterKinds = []string{"local", "netns", "docker", "ssh", "kubernetes"}
 
-func (p *resolvedPlan) hasExtraClients() bool { return p.ExtraClients && p.suitsExtraClients() }
-
-// suitsExtraClients reports whether the plan can have extra clients. They use many keys, which would fill the disks
-// with large values, and wake the Raft groups that are to stay idle.
-func (p *resolvedPlan) suitsExtraClients() bool {
-	return p.hasRegisters() && p.ValueSize == 0 && len(p.system.groups.Names) <= 1
+// hasExtraClients reports whether the plan asks for extra clients, and can have them. They use many keys, which would
+// fill the disks with large values, and wake the Raft groups that are to stay idle.
+func (p *resolvedPlan) hasExtraClients() bool {
+	return p.ExtraClients && p.hasRegisters() && p.ValueSize == 0 && len(p.system.groups.Names) <= 1
 }
 
 // SavePlan writes a plan as YAML. The file names the release of a built-in system even if that is the default.
@@ -112,7 +107,7 @@ func withRelease(p Plan) Plan {
 
 // PlanFields returns the keys and values of a run's plan, in order.
 func PlanFields(d Directory) ([]reports.Field, error) {
-	plan, err := planOf(d)
+	plan, err := plans.OfRun(d)
 	if err != nil {
 		return nil, err
 	}

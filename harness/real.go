@@ -110,14 +110,7 @@ func (o RunOptions) withDeployment(
 	if err := (RunOptions{}).validateResolved(&plan); err != nil {
 		return err
 	}
-	_, err := withinLimits(func() error { return o.withOneDeployment(ctx, plan, use) })
-	return err
-}
-
-func (o RunOptions) withOneDeployment(
-	ctx context.Context, plan resolvedPlan, use func(*run, *deploy.Deployment) error,
-) error {
-	return o.withTemporaryRun(plan, func(r *run) error {
+	attempt := func(r *run) error {
 		d, err := r.newDeployment()
 		if err != nil {
 			return err
@@ -125,7 +118,9 @@ func (o RunOptions) withOneDeployment(
 		err = use(r, d)
 		downErr := d.TakeDown(context.WithoutCancel(ctx))
 		return errors.Join(err, downErr, r.explainFailedStart(ctx))
-	})
+	}
+	_, err := withinLimits(func() error { return o.withTemporaryRun(plan, attempt) })
+	return err
 }
 
 // withTemporaryRun calls use with a run in a temporary directory, and removes that afterwards.

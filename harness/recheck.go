@@ -20,7 +20,7 @@ func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement,
 		if err := r.useLimits(plan, r.Dir); err != nil {
 			return nil, nil, err
 		}
-		j := masked(r.Dir, r.judge(ctx))
+		j := r.judge(ctx)
 		rundir.WillReplace(ctx)
 		return r.publish(j)
 	}
@@ -33,7 +33,7 @@ func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement,
 	if err := r.useLimits(plan, Directory(pictures)); err != nil {
 		return nil, nil, err
 	}
-	j := masked(r.Dir, r.judge(ctx))
+	j := r.judge(ctx)
 	if j.Unfinished() || ctx.Err() != nil {
 		j.Notes = append(j.Notes, fmt.Sprintf("this check did not finish, so the run keeps its saved verdict, which is %s, "+
 			"and its reports", saved.Verdict))

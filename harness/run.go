@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -109,19 +110,8 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err 
 }
 
 func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) {
-	plan, err := resolveToRun(&given)
+	plan, planned, err := o.prepare(given)
 	if err != nil {
-		return RunResult{}, err
-	}
-	plan.applyDefaults()
-	planned, err := o.validateHere(plan)
-	if err != nil {
-		return RunResult{}, err
-	}
-	if err := plan.resolveSecrets(); err != nil {
-		return RunResult{}, err
-	}
-	if err := checkSecretsOf(planned); err != nil {
 		return RunResult{}, err
 	}
 	source, err := o.readWorkingCopy(ctx, plan)
@@ -202,19 +192,24 @@ func (o RunOptions) faults(plan *resolvedPlan) (nemesis.Schedule, error) {
 	return plan.givenFaults(*o.Faults)
 }
 
-// validateHere validates a plan for a run on this machine, and returns its faults.
-func (o RunOptions) validateHere(plan *resolvedPlan) (planned nemesis.Schedule, err error) {
+// prepare completes a plan, validates it for a run on this machine, and reads its secrets. It also returns its faults.
+func (o RunOptions) prepare(given Plan) (plan *resolvedPlan, planned nemesis.Schedule, err error) {
+	plan, err = resolveToRun(&given)
+	if err != nil {
+		return nil, planned, err
+	}
+	plan.applyDefaults()
 	if err := o.validateResolved(plan); err != nil {
-		return planned, err
+		return nil, planned, err
 	}
 	planned, err = o.faults(plan)
-	if err != nil {
-		return planned, err
+	if err := cmp.Or(err, plan.checkPlatform(), plan.checkTriggers(planned)); err != nil {
+		return nil, planned, err
 	}
-	if err := plan.checkPlatform(); err != nil {
-		return planned, err
+	if err := plan.resolveSecrets(); err != nil {
+		return nil, planned, err
 	}
-	return planned, plan.checkTriggers(planned)
+	return plan, planned, checkSecretsOf(planned)
 }
 
 // judge judges a run that has ended.
@@ -223,7 +218,8 @@ func (o RunOptions) judge(ctx context.Context, dir Directory) (RunResult, error)
 	if err != nil {
 		return RunResult{}, err
 	}
-	judgement, err := run.saveJudgement(ctx)
+	judgement := run.judge(ctx)
+	err = rundir.SaveJudgement(dir, judgement)
 	result := RunResult{Judgement: judgement, Facts: run.Facts, seed: run.plan.Seed}
 	if o.OmitReports || err != nil {
 		result.Report = publish.Report(run.Run, judgement)

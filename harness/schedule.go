@@ -78,11 +78,8 @@ func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedul
 // checkTriggers rejects a step that waits for what only the simulator of Go programs has.
 func (p *resolvedPlan) checkTriggers(planned nemesis.Schedule) error {
 	if step := planned.NeedingTrace(); step > 0 && !isSimulatedProgram(&p.Plan) {
-		return invalid(
-			"schedule", p.Schedule,
-			fmt.Sprintf("step %d waits for an event of a trace, which only a Go program in virtual time has: wait for a log "+
-				"or a state", step),
-		)
+		return invalid("schedule", p.Schedule, fmt.Sprintf("step %d waits for an event of a trace, which only a Go "+
+			"program in virtual time has: wait for a log or a state", step))
 	}
 	return nil
 }

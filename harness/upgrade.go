@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -109,8 +110,8 @@ func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, er
 		return true, err
 	}
 	names := deploy.ReleasesIn(planned)
-	if p.UpgradeTo != "" && !slices.Contains(names, p.UpgradeTo) { // for random steps
-		names = append(names, p.UpgradeTo)
+	if p.UpgradeTo != "" { // for random steps
+		names = lists.AppendNew(names, p.UpgradeTo)
 	}
 	for _, name := range names {
 		if system, err = p.makeRelease(ctx, name, false); err == nil {

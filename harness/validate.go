@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/run/plankey"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -60,10 +61,9 @@ func (o RunOptions) validateResolved(p *resolvedPlan) error {
 		}
 	}
 	for _, validate := range []func() error{
-		p.validateName, p.validateSystem, p.validateRunner, p.validateSettings, p.validateKnown,
-		p.validateGroups, p.validateClients,
-		validateFaults, p.validateLimits, func() error { return validateChecks(&p.Plan) },
-		p.validateLoad, p.validateImage, p.validateSystemFile,
+		p.validateName, p.validateSystem, func() error { return runnerOf(&p.Plan).validate(p) },
+		p.validateSettings, p.validateKnown, p.validateGroups, p.validateClients, validateFaults, p.validateLimits,
+		func() error { return validateChecks(&p.Plan) }, p.validateLoad, p.validateImage, p.validateSystemFile,
 		p.validateCopy,
 	} {
 		if err := validate(); err != nil {
@@ -117,10 +117,9 @@ func (p *resolvedPlan) validateSystem() error {
 
 const maxNodes = 25
 
-func (p *resolvedPlan) validateRunner() error { return runnerOf(&p.Plan).validate(p) }
-
+// validateName rejects a name that cannot be an element of a path and a part of a container's name.
 func (p *resolvedPlan) validateName() error {
-	if p.Name != "" && !validName(p.Name) {
+	if files.SafeName(p.Name, "._-", '_') != p.Name || strings.HasPrefix(p.Name, ".") || len(p.Name) > 100 {
 		return InvalidValue("name", p.Name,
 			"letters, digits, dots, dashes and underscores, without a dot at the start (it becomes a directory)")
 	}
@@ -202,8 +201,8 @@ func (p *resolvedPlan) validateClients() error {
 	if err := workloads.Fits(workload, client); err != nil {
 		return invalid("workload", p.Workload, p.unsupported(client, err))
 	}
-	return validDurations(duration{"op-timeout", p.OpTimeout, time.Minute},
-		duration{"time-limit", p.TimeLimit, 24 * time.Hour})
+	return cmp.Or(checkDuration("op-timeout", p.OpTimeout, time.Minute),
+		checkDuration("time-limit", p.TimeLimit, 24*time.Hour))
 }
 
 func (p *resolvedPlan) validateNemesis() error {
@@ -243,7 +242,7 @@ func (p *resolvedPlan) validateNemesis() error {
 	if _, err := p.faults(); err != nil {
 		return err
 	}
-	return validDurations(duration{"nemesis-interval", p.NemesisInterval, time.Hour})
+	return checkDuration("nemesis-interval", p.NemesisInterval, time.Hour)
 }
 
 // maxLinkDelay keeps a round trip well below the shortest usual election timeout, 150 ms.
@@ -268,7 +267,7 @@ func (p *resolvedPlan) validateLimits() error {
 	if p.Hold > 0 && !p.StopOnViolation {
 		return InvalidValue("hold", p.Hold, "--stop-on-violation, which ends the run at the violation")
 	}
-	return validDurations(duration{"ready-limit", p.ReadyLimit, time.Hour})
+	return checkDuration("ready-limit", p.ReadyLimit, time.Hour)
 }
 
 // validateChecks validates the values that decide the verdict of a recorded run.
@@ -287,20 +286,9 @@ func validateChecks(p *Plan) error {
 	if p.CheckMemory < 64<<20 {
 		return InvalidValue("check-memory", p.CheckMemory, "at least 64MiB")
 	}
-	if p.ServeWithin != "" {
-		if _, err := systems.ParseServeWithin(p.ServeWithin); err != nil {
-			return invalid("serve-within", p.ServeWithin, err.Error())
-		}
-	}
-	if p.ElectionLimit != "" {
-		if _, err := systems.ParseServeWithin(p.ElectionLimit); err != nil {
-			return invalid("election-limit", p.ElectionLimit, err.Error())
-		}
-	}
-	return validDurations(
-		duration{"recovery-limit", p.RecoveryLimit, time.Hour},
-		duration{"check-timeout", p.CheckTimeout, 24 * time.Hour},
-	)
+	return cmp.Or(checkLimit("serve-within", p.ServeWithin), checkLimit("election-limit", p.ElectionLimit),
+		checkDuration("recovery-limit", p.RecoveryLimit, time.Hour),
+		checkDuration("check-timeout", p.CheckTimeout, 24*time.Hour))
 }
 
 func logPatterns(p *Plan) (pattern, ignore *regexp.Regexp, err error) {
@@ -338,22 +326,17 @@ func choices(value string, accepted []string) string {
 	return list
 }
 
-type duration struct {
-	key   string
-	value time.Duration
-	max   time.Duration
-}
-
-func validDurations(durations ...duration) error {
-	for _, d := range durations {
-		if d.value <= 0 || d.value > d.max {
-			return InvalidValue(d.key, d.value, fmt.Sprintf("more than 0 and at most %s, such as 30s or 2m", d.max))
-		}
+func checkDuration(key string, value, most time.Duration) error {
+	if value <= 0 || value > most {
+		return InvalidValue(key, value, fmt.Sprintf("more than 0 and at most %s, such as 30s or 2m", most))
 	}
 	return nil
 }
 
-// validName reports whether s can be a path element and a part of a container's name.
-func validName(s string) bool {
-	return files.SafeName(s, "._-", '_') == s && s != "" && s[0] != '.' && len(s) <= 100
+// checkLimit accepts a duration, [plans.NoLimit] or nothing.
+func checkLimit(key, value string) error {
+	if _, err := systems.ParseServeWithin(cmp.Or(value, plans.NoLimit)); err != nil {
+		return invalid(key, value, err.Error())
+	}
+	return nil
 }

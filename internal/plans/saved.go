@@ -34,6 +34,15 @@ func Load(path string) (Plan, error) {
 	return plan, nil
 }
 
+// OfRun reads the plan of a run, and lets it name the run's copy of the system file.
+func OfRun(dir rundir.Directory) (Plan, error) {
+	plan, err := Load(dir.Plan())
+	if plan.HasSystemFile() {
+		plan.SystemFile = dir.System()
+	}
+	return plan, err
+}
+
 // formerReleases has the default releases from the time when a saved plan did not name its release. It keeps a
 // saved test on the release in which its bug occurs, so it never changes.
 var formerReleases = map[string]string{

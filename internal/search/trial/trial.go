@@ -55,12 +55,9 @@ const (
 // LoadTest returns the test that is saved in a run directory. Its plan refers to the copies of the system file and the
 // schedule in that directory.
 func LoadTest(dir rundir.Directory) (t Test, err error) {
-	t.Plan, err = plans.Load(dir.Plan())
+	t.Plan, err = plans.OfRun(dir)
 	if err != nil {
 		return t, err
-	}
-	if t.Plan.SystemFile != "" {
-		t.Plan.SystemFile = dir.System()
 	}
 	t.Plan.Schedule = dir.Schedule()
 	t.Faults, err = schedule.Load(t.Plan.Schedule)
