@@ -20,6 +20,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/words"
@@ -176,18 +177,14 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	if err := v.MergeConfigMap(inFile); err != nil {
 		return harness.Plan{}, nil, fmt.Errorf("read %s: %w", file, err)
 	}
-	from := &sources{flags: cmd.Flags(), values: v, file: file, inFile: inFile, set: plankey.SetOf(v.IsSet)}
+	from := &sources{flags: cmd.Flags(), values: v, file: file, set: plankey.SetOf(v.IsSet)}
 	plan, err := decode(v)
 	if err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
 	}
 	plan = plan.WithGiven(from.set)
-	paths := map[*plankey.Key]*string{plankey.Schedule: &plan.Schedule, plankey.SystemFile: &plan.SystemFile}
-	for key, path := range paths {
-		if dir := from.dir(key); dir != "" && *path != "" && !filepath.IsAbs(*path) {
-			*path = filepath.Join(dir, *path)
-		}
-	}
+	plan.Schedule = files.Resolve(from.dir(plankey.Schedule), plan.Schedule)
+	plan.SystemFile = files.Resolve(from.dir(plankey.SystemFile), plan.SystemFile)
 	if err := harness.ReadKnownFiles(&plan, from.dir(plankey.Known)); err != nil {
 		return harness.Plan{}, nil, from.withOrigin(err)
 	}
@@ -198,10 +195,7 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	case system > systemFile && plan.System != plankey.SystemOfFile:
 		plan.SystemFile = ""
 	}
-	from.applySavedRelease(&plan)
-	if from.origin(plankey.ElectionLimit) == byDefault && rundir.IsSavedPlan(from.file) {
-		plan.ElectionLimit = plans.NoLimit // As in [plans.Load], the test keeps the limits with which it was judged.
-	}
+	from.applySaved(&plan)
 	harness.Relocate(&plan, harness.Directory(filepath.Dir(file)))
 	named := plan.System
 	readyLimit := plan.ReadyLimit
@@ -219,9 +213,6 @@ func configure(cmd *cobra.Command) (harness.Plan, *sources, error) {
 	}
 	if plan.Cluster == "ssh" && len(plan.Hosts) > 0 {
 		plan.Nodes = len(plan.Hosts)
-	}
-	if from.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(file) {
-		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 	}
 	if cmd.Annotations[staggersFaults] != "" && !from.set[plankey.Stagger] {
 		plan.Stagger = len(plan.Nemesis) > 1 && from.namesNewFaults()
@@ -248,21 +239,26 @@ const staggersFaults = "staggers-faults"
 type sources struct {
 	flags        *pflag.FlagSet
 	values       *viper.Viper
-	set          plankey.Set    // the keys that any of them has
-	file         string         // the configuration file
-	inFile       map[string]any // the values of that file
-	systemIsFile bool           // the key system named the system file
+	set          plankey.Set // the keys that any of them has
+	file         string      // the configuration file
+	systemIsFile bool        // the key system named the system file
 }
 
-// applySavedRelease gives a plan the release that its saved file has run, unless the user has chosen another release,
-// system or program.
-func (s *sources) applySavedRelease(plan *harness.Plan) {
-	if s.origin(plankey.SystemVersion) > byFile || !rundir.IsSavedPlan(s.file) {
+// applySaved lets a saved plan keep the meaning that [plans.Load] gives it, unless the user has chosen other values.
+// It keeps its release only with its own system and program.
+func (s *sources) applySaved(plan *harness.Plan) {
+	if s.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(s.file) {
+		plan.OptionalFaults = slices.Clone(plan.Nemesis)
+	}
+	if !rundir.IsSavedPlan(s.file) {
 		return
 	}
+	if s.origin(plankey.ElectionLimit) == byDefault {
+		plan.ElectionLimit = plans.NoLimit
+	}
 	saved, err := plans.Load(s.file)
-	if err != nil {
-		return // A user has edited the file, and it is read as any other configuration.
+	if err != nil || s.origin(plankey.SystemVersion) > byFile {
+		return // After an error, the edited file is read as any other configuration.
 	}
 	plan.SystemVersion = ""
 	if plan.System == saved.System && plan.NodeBinary == saved.NodeBinary {
@@ -313,8 +309,8 @@ func (s *sources) dir(key *plankey.Key) string {
 
 // withOrigin adds to an error the flag, variable or file that has the value.
 func (s *sources) withOrigin(err error) error {
-	wrong := new(harness.UsageError)
-	if !errors.As(err, &wrong) || s.flags.Lookup(wrong.Key) == nil {
+	wrong, isUsage := errors.AsType[*harness.UsageError](err)
+	if !isUsage || s.flags.Lookup(wrong.Key) == nil {
 		return err
 	}
 	named := *wrong
@@ -404,10 +400,7 @@ func checkEnvironment() error {
 		}
 		key := strings.ReplaceAll(strings.ToLower(rest), "_", "-")
 		if plankey.Named(key) == nil {
-			variables := []string{variableOf("config")}
-			for _, known := range sortedKeys() {
-				variables = append(variables, variableOf(known))
-			}
+			variables := lists.Map(append([]string{"config"}, sortedKeys()...), variableOf)
 			return unknown("unknown environment variable "+name, name, variables)
 		}
 	}
@@ -418,7 +411,7 @@ func sortedKeys() []string { return slices.Sorted(slices.Values(plankey.Names(pl
 
 // unknown adds to a message the name that was probably meant, or all names.
 func unknown(message, name string, known []string) error {
-	suggestion := cmp.Or(suggest([]string{name}, known), "; want one of "+strings.Join(known, ", "))
+	suggestion := cmp.Or(suggest(name, known), "; want one of "+strings.Join(known, ", "))
 	return &harness.UsageError{Reason: message + suggestion}
 }
 
@@ -472,9 +465,7 @@ func parseList(raw any) ([]string, error) {
 	case []string:
 		items = raw
 	case []any:
-		for _, item := range raw {
-			items = append(items, fmt.Sprint(item))
-		}
+		items = lists.Map(raw, func(item any) string { return fmt.Sprint(item) })
 	case string:
 		items = strings.Split(raw, ",")
 	case nil:

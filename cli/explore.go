@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/changes"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // maxShrink bounds the default of --shrink.
@@ -28,8 +29,8 @@ const noBudget = 1000 * time.Hour
 
 // searchFlags are the flags of explore and simulate that are no keys of a plan.
 type searchFlags struct {
+	sharedFlags
 	options search.Options
-	workers workerOptions
 	seeds   uint64
 }
 
@@ -106,10 +107,7 @@ func (f *searchFlags) addTo(cmd *cobra.Command, budget, shrink time.Duration) {
 	addNotifyFlag(cmd)
 	addPlanFlags(cmd)
 	hideSearchedDefaults(cmd)
-	shared := sharedFlags{
-		budget: &options.Budget, parallel: &options.Parallel, collect: &options.Collect, workers: &f.workers,
-	}
-	shared.addTo(cmd, budget)
+	f.sharedFlags.addTo(cmd, budget)
 	for _, other := range []string{"workers", "seeds", "rule"} {
 		cmd.MarkFlagsMutuallyExclusive("variants", other)
 	}
@@ -126,13 +124,13 @@ func (f *searchFlags) explore(cmd *cobra.Command, plan harness.Plan, status *har
 	}
 	workers, options := &f.workers, f.options
 	options.Plan = plan
-	if workers.count == 0 && workers.pod == nil {
+	if workers.isAlone() {
 		if done, err := inNamespace(cmd, &options.Plan, to, status); done || err != nil {
 			return err
 		}
 	}
 	setProgress(cmd, &options)
-	if options.After == nil && workers.count == 0 && workers.pod == nil { // a night has mentioned it
+	if options.After == nil && workers.isAlone() { // a night has mentioned it
 		mentionServe(cmd, options.Plan.Runs, options.Budget)
 	}
 	result, err := runExploration(cmd, workers, options)
@@ -145,7 +143,7 @@ func (f *searchFlags) explore(cmd *cobra.Command, plan harness.Plan, status *har
 	result.Notes = append(result.Notes, nightly.Recognize(options.Plan.Runs, result)...)
 	*status = harness.Status(result.Status)
 	notifyResult(cmd, to, result)
-	return showExploration(cmd, result)
+	return showResult(cmd, "the result", result)
 }
 
 // setProgress chooses where a search prints its progress.
@@ -154,11 +152,11 @@ func setProgress(cmd *cobra.Command, options *search.Options) {
 	options.Terminal = isTerminal(options.Out)
 }
 
-// showExploration prints the result of a search, and adds it to the CI job.
-func showExploration(cmd *cobra.Command, result *results.Exploration) error {
+// showResult prints the result of a search or a night, and adds it to the CI job. An error refers to it as what.
+func showResult[R reports.Tested](cmd *cobra.Command, what string, result R) error {
 	defer reportToGitHub(cmd, result)
 	if wantsJSON(cmd) {
-		return printJSON(cmd.OutOrStdout(), "the result", result)
+		return printJSON(cmd.OutOrStdout(), what, result)
 	}
 	return printReport(cmd, result)
 }
@@ -194,7 +192,14 @@ func (f *searchFlags) complete(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := validateExploration(o); err != nil {
+	o.Budget, o.Parallel, o.Collect = f.budget, f.parallel, f.collect
+	switch {
+	case o.Budget <= 0:
+		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")
+	case o.Shrink < 0:
+		return harness.InvalidValue("--shrink", o.Shrink, "a duration such as 2m, or 0 for none")
+	}
+	if err := validateParallel(o.Parallel); err != nil {
 		return err
 	}
 	if !hasFlag("shrink") {
@@ -226,16 +231,6 @@ func (f *searchFlags) complete(cmd *cobra.Command) error {
 		o.Budget = noBudget
 	}
 	return nil
-}
-
-func validateExploration(o *search.Options) error {
-	switch {
-	case o.Budget <= 0:
-		return harness.InvalidValue("--budget", o.Budget, "more than 0, such as 10m")
-	case o.Shrink < 0:
-		return harness.InvalidValue("--shrink", o.Shrink, "a duration such as 2m, or 0 for none")
-	}
-	return validateParallel(o.Parallel)
 }
 
 func validateParallel(tests int) error {

@@ -135,22 +135,18 @@ func completeWords(words []string, value any, directive cobra.ShellCompDirective
 	}
 }
 
-// suggest returns the end of an error message for an unknown name, the first of those typed.
-func suggest(typed, names []string) string {
-	if len(typed) == 0 {
-		return ""
+// suggest returns the end of an error message for an unknown name.
+func suggest(typed string, names []string) string {
+	if name, found := mistakes.Nearest(typed, names); found {
+		return "; did you mean " + name + "?"
 	}
-	name, found := mistakes.Nearest(typed[0], names)
-	if !found {
-		return ""
-	}
-	return "; did you mean " + name + "?"
+	return ""
 }
 
 // suggestFlag does the same for pflag's error about an unknown flag.
 func suggestFlag(cmd *cobra.Command, err error) string {
-	unknown := new(pflag.NotExistError)
-	if !errors.As(err, &unknown) {
+	unknown, isUnknown := errors.AsType[*pflag.NotExistError](err)
+	if !isUnknown {
 		return ""
 	}
 	if answer := maelstrom.Instead(unknown.GetSpecifiedName()); answer != "" {
@@ -158,5 +154,5 @@ func suggestFlag(cmd *cobra.Command, err error) string {
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) { names = append(names, "--"+flag.Name) })
-	return suggest([]string{"--" + unknown.GetSpecifiedName()}, names)
+	return suggest("--"+unknown.GetSpecifiedName(), names)
 }

@@ -59,7 +59,7 @@ func testLab(cmd *cobra.Command, tree string, flags []string, status *harness.St
 	searches, ended, err := prepared.Test(cmd.Context(), flags, cmd.OutOrStdout())
 	*status = ended
 	for _, search := range searches {
-		err = errors.Join(err, showExploration(cmd, search))
+		err = errors.Join(err, showResult(cmd, "the result", search))
 	}
 	return err
 }

@@ -224,7 +224,7 @@ func knownCommand(root *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
-	suggestion := suggest(args, lists.Map(root.Commands(), (*cobra.Command).Name))
+	suggestion := suggest(args[0], lists.Map(root.Commands(), (*cobra.Command).Name))
 	if similar := root.SuggestionsFor(args[0]); suggestion == "" && len(similar) > 0 {
 		suggestion = "; did you mean " + strings.Join(similar, " or ") + "?"
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,18 +29,15 @@ import (
 
 // nightFlags are the flags of nightly.
 type nightFlags struct {
-	budget   time.Duration
+	sharedFlags
 	repeat   int
-	parallel int
 	seed     uint64
 	runs     string
 	keepDays int
 	only     []string
 	resume   bool
 	list     bool
-	collect  bool
 	search   bool
-	workers  workerOptions
 }
 
 const nightlyHelp = `With --search, run the search of checker explore on one system for the whole
@@ -88,11 +86,7 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 				return err
 			}
 			night, dir, err := runNight(cmd, matrix, flags)
-			if err != nil || night == nil {
-				return incompleteNight(cmd, night, err, status)
-			}
-			notifyResult(cmd, to, night)
-			return reportNight(cmd, night, dir, status)
+			return reportNight(cmd, to, night, dir, err, status)
 		},
 	}
 	f := cmd.Flags()
@@ -113,10 +107,7 @@ func newNightly(pod *jobs.Worker, status *harness.Status) *cobra.Command {
 			"the matrix)")
 	f.BoolVar(&flags.resume, "resume", false, "resume the last nightly run, which was interrupted")
 	f.BoolVar(&flags.list, "list", false, "print the tests and exit")
-	shared := sharedFlags{
-		budget: &flags.budget, parallel: &flags.parallel, collect: &flags.collect, workers: &flags.workers,
-	}
-	shared.addTo(cmd, 0)
+	flags.addTo(cmd, 0)
 	addJSONFlag(cmd, "print nightly.json instead of the summary")
 	cmd.MarkFlagsMutuallyExclusive("list", "json")
 	addQuietFlag(cmd)
@@ -143,11 +134,7 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 				return err
 			}
 			night, dir, err := mergeNights(runs, args)
-			if err != nil {
-				return incompleteNight(cmd, night, err, status)
-			}
-			notifyResult(cmd, to, night)
-			return reportNight(cmd, night, dir, status)
+			return reportNight(cmd, to, night, dir, err, status)
 		},
 	}
 	cmd.Flags().StringVar(&runs, "runs", "runs", "directory for the results")
@@ -156,24 +143,22 @@ Exit status: as for checker nightly; at least 2 if a part is missing.`,
 	return cmd
 }
 
-// incompleteNight returns the error that has ended a nightly run, whose record may be nil. If a test had failed before,
-// it shows that, and keeps its status.
-func incompleteNight(cmd *cobra.Command, night *results.Night, err error, status *harness.Status) error {
-	if night != nil && harness.Status(night.Status) == harness.StatusInvalid {
-		*status = harness.StatusInvalid
-		_ = reports.WriteText(textOutput(cmd), night, false) // the first error is the one to report
+// reportNight sends and prints the record of a night, which may be nil. If an error has ended the night after a test
+// had failed, it still shows that, and keeps its status.
+func reportNight(
+	cmd *cobra.Command, to *url.URL, night *results.Night, dir string, ended error, status *harness.Status,
+) error {
+	if night == nil || ended != nil && harness.Status(night.Status) != harness.StatusInvalid {
+		return ended
 	}
-	return err
-}
-
-func reportNight(cmd *cobra.Command, night *results.Night, dir string, status *harness.Status) error {
 	*status = harness.Status(night.Status)
-	night.Page = filepath.Join(dir, "index.html")
-	defer reportToGitHub(cmd, night)
-	if wantsJSON(cmd) {
-		return printJSON(cmd.OutOrStdout(), "the nightly run", night)
+	if ended != nil {
+		_ = reports.WriteText(textOutput(cmd), night, false) // the first error is the one to report
+		return ended
 	}
-	return printReport(cmd, night)
+	notifyResult(cmd, to, night)
+	night.Page = filepath.Join(dir, "index.html")
+	return showResult(cmd, "the nightly run", night)
 }
 
 // chooseMatrix returns the searches that --search asks for, the matrix of the argument, or one for the system.
@@ -230,7 +215,7 @@ func matrixOfSystem(system string) (*nightly.Matrix, error) {
 }
 
 func loadMatrix(cmd *cobra.Command, args []string, flags nightFlags) (*nightly.Matrix, error) {
-	if flags.workers.count == 0 && flags.workers.pod == nil {
+	if flags.workers.isAlone() {
 		if err := refuse(cmd, "without --workers, because such a night always continues", "collect"); err != nil {
 			return nil, err
 		}

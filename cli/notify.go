@@ -68,10 +68,7 @@ func post(ctx context.Context, to *url.URL, write func(io.Writer) error) error {
 	if err := write(&text); err != nil {
 		return err
 	}
-	body, err := json.Marshal(map[string]string{"text": text.String()})
-	if err != nil {
-		return err
-	}
+	body, _ := json.Marshal(map[string]string{"text": text.String()}) // only strings
 	const limit = 15 * time.Second
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit) // also after Ctrl-C
 	defer cancel()
@@ -82,7 +79,7 @@ func post(ctx context.Context, to *url.URL, write func(io.Writer) error) error {
 	request.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
-		if failed := new(url.Error); errors.As(err, &failed) {
+		if failed, hasURL := errors.AsType[*url.Error](err); hasURL {
 			err = failed.Err // without the URL
 		}
 		return err

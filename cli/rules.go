@@ -58,7 +58,7 @@ Exit status: 0 valid, 1 invalid, 2 too few rules were reached, 3 harness failed,
 				return err
 			}
 			*status = harness.Status(result.Status)
-			return showExploration(cmd, result)
+			return showResult(cmd, "the result", result)
 		},
 	}
 	f := cmd.Flags()

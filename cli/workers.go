@@ -43,6 +43,9 @@ type workerOptions struct {
 	pod *jobs.Worker // in which this command runs; nil outside of a Job
 }
 
+// isAlone reports whether the command neither starts workers nor is one.
+func (o *workerOptions) isAlone() bool { return o.count == 0 && o.pod == nil }
+
 // addWorkerFlags adds the flags that divide a command among the pods of a Job.
 func addWorkerFlags(cmd *cobra.Command, o *workerOptions) {
 	f := cmd.Flags()
