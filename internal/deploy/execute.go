@@ -28,7 +28,7 @@ func (d *Deployment) Test(ctx context.Context) error {
 	config := d.nemesisConfig()
 	config.Feed = d.plan.Feed
 	d.injector = nemesis.New(config)
-	d.knownExits.handOver(d.injector)
+	d.knownExits.injector.Store(d.injector)
 	d.watchers = clock.NewGroup(context.WithoutCancel(ctx), d.interruption.Clock)
 	defer d.stopWatching(ctx)
 	err := d.Phases.Test(ctx)

@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
@@ -11,41 +12,18 @@ import (
 
 // knownExits has the nodes whose processes have exited with a known finding, and were not started since.
 type knownExits struct {
-	mu       sync.Mutex
-	nodes    map[string]bool
-	injector *nemesis.Nemesis // nil until it owns the processes
-}
-
-func (k *knownExits) set(node string, exited bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.nodes == nil {
-		k.nodes = make(map[string]bool)
-	}
-	k.nodes[node] = exited
+	nodes    sync.Map
+	injector atomic.Pointer[nemesis.Nemesis] // nil until it owns the processes
 }
 
 func (k *knownExits) has(node string) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.nodes[node]
-}
-
-func (k *knownExits) handOver(injector *nemesis.Nemesis) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.injector = injector
-}
-
-func (k *knownExits) owner() *nemesis.Nemesis {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.injector
+	_, hasExited := k.nodes.Load(node)
+	return hasExited
 }
 
 // beforeStart is called before every start of a node's process.
 func (d *Deployment) beforeStart(node string) {
-	d.knownExits.set(node, false)
+	d.knownExits.nodes.Delete(node)
 	if d.Can.Starting != nil {
 		d.Can.Starting(node)
 	}
@@ -69,7 +47,7 @@ func (d *Deployment) hasKnownExit() func(node string) bool {
 
 // restartLater starts a process again that has exited with a known finding. It does not block.
 func (d *Deployment) restartLater(node string) {
-	d.knownExits.set(node, true)
+	d.knownExits.nodes.Store(node, true)
 	time.AfterFunc(knownlogs.ExitPause, func() {
 		d.mu.Lock()
 		isOver := d.stage == stopping
@@ -80,7 +58,7 @@ func (d *Deployment) restartLater(node string) {
 		ctx, cancel := context.WithTimeout(context.Background(), takeDownLimit)
 		defer cancel()
 		var err error
-		if injector := d.knownExits.owner(); injector != nil {
+		if injector := d.knownExits.injector.Load(); injector != nil {
 			err = injector.RestartAfterKnownExit(ctx, node)
 		} else {
 			err = d.Controller.Start(ctx, node, d.Process(node))

@@ -69,10 +69,6 @@ func (d *Deployment) isLost(node string) bool {
 	return lost || node == "" && len(d.lost) > 0
 }
 
-func (d *Deployment) notLost(nodes []string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), d.isLost)
-}
-
 // noteRemainingNodes notes how many operations the other nodes answered after the first loss. Nothing may be
 // recorded any more.
 func (d *Deployment) noteRemainingNodes() error {
@@ -93,7 +89,7 @@ func (d *Deployment) noteRemainingNodes() error {
 		}
 	}
 	var others []string
-	for _, node := range d.notLost(d.plan.Nodes) {
+	for _, node := range slices.DeleteFunc(slices.Clone(d.plan.Nodes), d.isLost) {
 		text := fmt.Sprintf("%s answered %d operations", node, answers[node])
 		if final[node] {
 			text += ", including final reads"

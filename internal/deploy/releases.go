@@ -1,13 +1,10 @@
 package deploy
 
 import (
-	"bytes"
+	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"path"
 	"reflect"
 	"regexp"
@@ -18,6 +15,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
@@ -121,9 +119,7 @@ func newInstalled(ctx context.Context, system systems.System, dir string) (*inst
 	release := &installedRelease{system: system, can: systems.CapabilitiesOf(system), dir: dir}
 	for _, file := range files {
 		name, _, _ := strings.Cut(path.Clean(file.Name), "/")
-		if !slices.Contains(release.names, name) {
-			release.names = append(release.names, name)
-		}
+		release.names = lists.AppendNew(release.names, name)
 	}
 	if release.can.Version != nil {
 		if release.version, err = release.can.Version(ctx); err != nil {
@@ -148,36 +144,19 @@ func (r *releases) compare(name string, first, other []clusters.File) error {
 	if plain := r.d.prepare(r.installed[name].system.Process(r.d.Cluster, node)); !reflect.DeepEqual(plain, before) {
 		return nil // it is started in another way
 	}
-	digest, err := digestOfFiles(first)
-	if err != nil {
-		return err
+	hasSameName := func(a, b clusters.File) bool { return a.Name == b.Name }
+	if !slices.EqualFunc(first, other, hasSameName) {
+		return nil
 	}
-	same, err := digestOfFiles(other)
-	if err == nil && bytes.Equal(digest, same) {
-		err = fmt.Errorf("the release %s is the program that the nodes run already: an upgrade to it would test nothing",
-			name)
-	}
-	return err
-}
-
-// digestOfFiles returns a digest of the contents of files.
-func digestOfFiles(files []clusters.File) ([]byte, error) {
-	sum := sha256.New()
-	for _, f := range files {
-		if err := func() error {
-			file, err := os.Open(f.Local)
-			if err != nil {
-				return err
-			}
-			defer func() { _ = file.Close() }() // only read
-			_, _ = fmt.Fprintf(sum, "%s\n", f.Name)
-			_, err = io.Copy(sum, file)
+	for i := range first {
+		old, oldErr := files.Checksum(first[i].Local)
+		next, nextErr := files.Checksum(other[i].Local)
+		if err := cmp.Or(oldErr, nextErr); err != nil || old != next {
 			return err
-		}(); err != nil {
-			return nil, err
 		}
 	}
-	return sum.Sum(nil), nil
+	return fmt.Errorf("the release %s is the program that the nodes run already: an upgrade to it would test nothing",
+		name)
 }
 
 // Use decides in which release a node is started from now on.
@@ -260,8 +239,8 @@ func (r *releases) Prove(ctx context.Context, node string) (string, error) {
 			return "", fmt.Errorf("ask %s for its release: %w", node, err)
 		}
 		if !strings.Contains(in.version, version) {
-			return "", fmt.Errorf("%s reports the release %s after its restart, but its program is %s", node, version,
-				firstLine(in.version))
+			program, _, _ := strings.Cut(in.version, "\n")
+			return "", fmt.Errorf("%s reports the release %s after its restart, but its program is %s", node, version, program)
 		}
 		line += ", and reports the release " + version
 	}
@@ -269,11 +248,6 @@ func (r *releases) Prove(ctx context.Context, node string) (string, error) {
 	defer r.mu.Unlock()
 	r.nodes[node] = nodeRelease{name: r.nodes[node].name, proved: true}
 	return line, nil
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
 }
 
 // PrepareReturn prepares the return to the first release, if the system supports that.

@@ -133,7 +133,7 @@ func (d *Deployment) startCluster(ctx context.Context) error {
 	config.Schedule = d.schedule.Only(schedule.StartSteps)
 	config.Ready = nil
 	injector := nemesis.New(config)
-	d.knownExits.handOver(injector)
+	d.knownExits.injector.Store(injector)
 	d.record.Recorder.Begin()
 	err := d.Phases.FirstStart.Start(ctx, launcher{d}, d.schedule.Steps, injector)
 	if len(injector.Active()) > 0 && ctx.Err() == nil {
