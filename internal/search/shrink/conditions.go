@@ -20,35 +20,20 @@ type variant struct {
 // variantsOf returns a plan without its link delay, its probes, its preload, its frequent snapshots, its extra clients,
 // and each of its settings in turn.
 func variantsOf(plan plans.Plan) (variants []variant) {
-	if plan.LinkDelay > 0 {
-		v := variant{rundir.LinkDelayCondition(plan.LinkDelay), plan}
-		v.plan.LinkDelay = 0
-		variants = append(variants, v)
+	add := func(has bool, name string, remove func(*plans.Plan)) {
+		if has {
+			v := variant{name, plan}
+			remove(&v.plan)
+			variants = append(variants, v)
+		}
 	}
-	if len(plan.ProbeFaults) > 0 {
-		v := variant{"--probe-faults", plan}
-		v.plan.ProbeFaults = nil
-		variants = append(variants, v)
-	}
-	if plan.Preload > 0 {
-		v := variant{rundir.PreloadCondition, plan}
-		v.plan.Preload = 0
-		variants = append(variants, v)
-	}
-	if plan.LibrarySnapshots > 0 {
-		v := variant{rundir.LibrarySnapshotsCondition, plan}
-		v.plan.LibrarySnapshots = 0
-		variants = append(variants, v)
-	}
-	if plan.ExtraClients {
-		v := variant{"--extra-clients", plan}
-		v.plan.ExtraClients = false
-		variants = append(variants, v)
-	}
+	add(plan.LinkDelay > 0, rundir.LinkDelayCondition(plan.LinkDelay), func(p *plans.Plan) { p.LinkDelay = 0 })
+	add(len(plan.ProbeFaults) > 0, "--probe-faults", func(p *plans.Plan) { p.ProbeFaults = nil })
+	add(plan.Preload > 0, rundir.PreloadCondition, func(p *plans.Plan) { p.Preload = 0 })
+	add(plan.LibrarySnapshots > 0, rundir.LibrarySnapshotsCondition, func(p *plans.Plan) { p.LibrarySnapshots = 0 })
+	add(plan.ExtraClients, "--extra-clients", func(p *plans.Plan) { p.ExtraClients = false })
 	for i, setting := range plan.Settings {
-		v := variant{setting, plan}
-		v.plan.Settings = slices.Delete(slices.Clone(plan.Settings), i, i+1)
-		variants = append(variants, v)
+		add(true, setting, func(p *plans.Plan) { p.Settings = slices.Delete(slices.Clone(p.Settings), i, i+1) })
 	}
 	return variants
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -202,9 +203,7 @@ func open(dir rundir.Directory, options Options, progress io.Writer) (*search, m
 			Reason: fmt.Sprintf("%s: the verdict is %q, and only an invalid run can be shrunk", dir, digest.Verdict),
 		}
 	}
-	if plan.SystemFile != "" && !filepath.IsAbs(plan.SystemFile) {
-		plan.SystemFile = filepath.Join(string(dir), plan.SystemFile)
-	}
+	plan.SystemFile = files.Resolve(string(dir), plan.SystemFile)
 	if facts.Virtual { // The former simulator of the reference node has saved the cluster of real runs.
 		plan.Cluster = plans.Virtual
 	}

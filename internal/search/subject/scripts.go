@@ -105,7 +105,6 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	if !support.Works {
 		return t, support
 	}
-	rule.Snapshots = rule.Snapshots || rule.Compacts
 	settings, election := scriptSettings(rule, s.System)
 	plan := s.Plan
 	plan.Seed = seed
@@ -115,7 +114,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	plan.Settings = slices.Concat(plan.Settings, settings)
 	// A script sends only the requests that it needs, so the usual minimum of successful operations does not suit it.
 	plan.MinOK = 1
-	if rule.Snapshots {
+	if rule.Snapshots || rule.Compacts {
 		s.LowerSnapshots(&plan, MinThreshold)
 	}
 	options := s.optionsOf(rule)
@@ -167,7 +166,7 @@ func scriptSettings(rule rules.Rule, system explore.System) (settings []string, 
 		shortest = minTimedElection
 	}
 	for _, setting := range system.Settings {
-		isWantedSnapshot := rule.Snapshots && trial.SnapshotSetting.MatchString(setting.Name)
+		isWantedSnapshot := (rule.Snapshots || rule.Compacts) && trial.SnapshotSetting.MatchString(setting.Name)
 		isWantedBatch := rule.Batches && batchSetting.MatchString(setting.Name)
 		value := ""
 		switch {
