@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -235,30 +236,23 @@ func (m *Matrix) checkExcept(e *entry, lists [5][]yaml.Node) error {
 	return nil
 }
 
-// product yields all combinations.
-func product(lists [5][]yaml.Node) func(yield func(combination) bool) {
-	return func(yield func(combination) bool) {
-		var at [5]int
-		for {
-			var c combination
-			for i := range lists {
-				c[i] = &lists[i][at[i]]
-			}
-			if !yield(c) {
-				return
-			}
-			axis := len(at) - 1
-			for ; axis >= 0; axis-- {
-				if at[axis]++; at[axis] < len(lists[axis]) {
-					break
-				}
-				at[axis] = 0
-			}
-			if axis < 0 {
-				return
-			}
+// product yields all combinations, in which the last list varies fastest.
+func product(lists [5][]yaml.Node) iter.Seq[combination] {
+	return func(yield func(combination) bool) { combination{}.complete(lists, 0, yield) }
+}
+
+// complete yields the combinations that equal c before an axis. It reports whether more are wanted.
+func (c combination) complete(lists [5][]yaml.Node, axis int, yield func(combination) bool) bool {
+	if axis == len(c) {
+		return yield(c)
+	}
+	for i := range lists[axis] {
+		c[axis] = &lists[axis][i]
+		if !c.complete(lists, axis+1, yield) {
+			return false
 		}
 	}
+	return true
 }
 
 // excludes reports whether an exception of the entry matches.
@@ -318,10 +312,7 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 	if plan.SystemVersion != "" {
 		system += "-" + files.SafeName(filepath.Base(plan.SystemVersion), "._-", '_') // it may be a directory
 	}
-	faults := strings.Join(plan.Nemesis, "-")
-	if plan.Schedule != "" {
-		faults = stem(plan.Schedule)
-	}
+	faults := nameOfFaults(plan)
 	parts := []string{system, plan.Workload, faults}
 	var fixed []string
 	if e.Explore > 0 {
@@ -345,6 +336,13 @@ func (m *Matrix) test(e *entry, plan harness.Plan, c combination) Test {
 		Name: plan.Name, System: system, Faults: faults, Plan: plan, line: e.line, fixed: fixed,
 		Expect: cmp.Or(e.Expect, results.ExpectValid), Within: cmp.Or(e.Within, defaultWithin),
 	}
+}
+
+func nameOfFaults(plan harness.Plan) string {
+	if plan.Schedule != "" {
+		return stem(plan.Schedule)
+	}
+	return strings.Join(plan.Nemesis, "-")
 }
 
 func stem(file string) string {
@@ -375,10 +373,7 @@ func (m *Matrix) knownBugs() ([]Test, error) {
 }
 
 func testOfBug(plan harness.Plan, expect results.Expected, within time.Duration, by []string) Test {
-	faults := strings.Join(plan.Nemesis, "-")
-	if plan.Schedule != "" {
-		faults = stem(plan.Schedule)
-	}
+	faults := nameOfFaults(plan)
 	system := plan.System
 	if plan.SystemVersion != "" {
 		system += "-" + plan.SystemVersion

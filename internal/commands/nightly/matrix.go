@@ -22,6 +22,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -361,17 +362,12 @@ func (m *Matrix) override(plan *harness.Plan, node *yaml.Node) error {
 
 func hasKey(node *yaml.Node, key string) bool { return !yamlfile.ValueOf(node, key).IsZero() }
 
-func (m *Matrix) relative(file string) string {
-	if file == "" || filepath.IsAbs(file) {
-		return file
-	}
-	return filepath.Join(filepath.Dir(m.path), file)
-}
+func (m *Matrix) relative(file string) string { return files.Resolve(filepath.Dir(m.path), file) }
 
 // quarantineOf returns the quarantine of a test, or nil.
 func (m *Matrix) quarantineOf(name string, now time.Time) *results.Quarantine {
 	for _, q := range m.Quarantine {
-		if in, err := path.Match(q.Tests, name); err == nil && in {
+		if matches(q.Tests, name) {
 			return &results.Quarantine{Until: q.Until, Issue: q.Issue, Expired: !now.Before(q.last.AddDate(0, 0, 1))}
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
@@ -110,15 +111,11 @@ func makeAbsolute(plan *harness.Plan) error {
 // environment returns the environment without variables that would change the plan, or let the run
 // write to the job's page on GitHub.
 func environment() []string {
-	var kept []string
-	for _, variable := range os.Environ() {
+	return lists.Filter(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
 		job := slices.Contains([]string{"GITHUB_RUN_ID", "GITHUB_SERVER_URL", "GITHUB_REPOSITORY", "GITHUB_SHA"}, name)
-		if job || !strings.HasPrefix(name, "CAPSIZE_") && !strings.HasPrefix(name, "GITHUB_") {
-			kept = append(kept, variable)
-		}
-	}
-	return kept
+		return job || !strings.HasPrefix(name, "CAPSIZE_") && !strings.HasPrefix(name, "GITHUB_")
+	})
 }
 
 // find returns a run that a night has begun. Only [Process] records the ID before the run has ended. Without it, the

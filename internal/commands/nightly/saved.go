@@ -201,7 +201,7 @@ func restoreRelease(text string, plan *harness.Plan) error {
 	switch {
 	case saved.Release == nil:
 		plan.KeepFormerRelease()
-	case plan.SystemVersion == "" && plan.NodeBinary == "" && plan.SystemFile == "":
+	case plan.UsesDefaultRelease():
 		plan.SystemVersion = taggedRelease.FindString(*saved.Release)
 	}
 	return nil

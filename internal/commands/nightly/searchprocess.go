@@ -112,9 +112,5 @@ func encodeKeys(plan harness.Plan, keys []string) ([]byte, error) {
 		return nil, fmt.Errorf("list the keys of the plan: %w", err)
 	}
 	maps.DeleteFunc(values, func(key string, _ yaml.Node) bool { return !slices.Contains(keys, key) })
-	data, err = yaml.Marshal(values)
-	if err != nil {
-		return nil, fmt.Errorf("encode the keys of the plan: %w", err)
-	}
-	return data, nil
+	return yaml.Marshal(values)
 }

@@ -40,12 +40,9 @@ func (s *Server) archive(w http.ResponseWriter, r *http.Request) {
 
 // pack writes the files of a directory to a tar file, below a top directory called name.
 func (s *Server) pack(w io.Writer, dir, name string) error {
-	compressed, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
-	if err != nil {
-		return err
-	}
+	compressed, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
 	packed, m := tar.NewWriter(compressed), s.maskOf(dir)
-	err = s.walk(dir, func(file string, _ fs.FileInfo) error {
+	err := s.walk(dir, func(file string, _ fs.FileInfo) error {
 		from, info, err := s.open(dir + "/" + file)
 		if err != nil {
 			return nil // removed meanwhile, or unreadable

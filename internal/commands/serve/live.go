@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/reports/live"
 	"github.com/capsize-raft/capsize/internal/reports/site"
@@ -97,22 +98,13 @@ func (w *watched) known(path string) *watch {
 
 // follow reads the history until the run has ended or has no viewers.
 func (w *watch) follow(ctx context.Context) {
-	tick := time.NewTicker(renderInterval / 2)
-	defer tick.Stop()
-	for {
+	for ctx.Err() == nil {
 		behind, seen := w.step()
 		if !seen {
 			break
 		}
-		if behind && ctx.Err() == nil {
-			continue
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-		}
-		if ctx.Err() != nil {
-			break
+		if !behind {
+			wait.Sleep(ctx, renderInterval/2)
 		}
 	}
 	w.mu.Lock()
