@@ -2,12 +2,12 @@ package harness
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -37,7 +37,10 @@ func (p *runProgress) Show(s deploy.Snapshot) {
 
 // firstLine says what a run with these faults tests.
 func (p *resolvedPlan) firstLine(planned nemesis.Schedule) string {
-	system := strings.TrimSpace(p.systemName() + " " + p.SystemVersion)
+	system := p.systemName()
+	if workcopy.Is(p.SystemVersion) { // The name has a release, but no path.
+		system += " " + p.SystemVersion
+	}
 	length := " for " + p.TimeLimit.String()
 	faults := p.DescribeFaults()
 	if planned.Script != nil { // It chooses its own faults, and ends when it is done.
