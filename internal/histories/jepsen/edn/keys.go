@@ -15,7 +15,7 @@ func repeatedKey(items []Value) *Value {
 		key := &items[i]
 		hash := uint(key.Int) + uint(len(key.Text))
 		if key.Text != "" {
-			hash += uint(key.Text[0]) + 4*uint(key.Text[len(key.Text)-1])
+			hash += uint(key.Text[0]) + uint(key.Text[len(key.Text)/2]) + 4*uint(key.Text[len(key.Text)-1])
 		}
 		bit := uint64(1) << (hash % 64)
 		for earlier := 0; seen&bit != 0 && earlier < i; earlier += 2 {

@@ -1,7 +1,7 @@
 package edn
 
 import (
-	"bytes"
+	"math/bits"
 	"slices"
 )
 
@@ -38,64 +38,84 @@ func (r *Reader) vector(depth int) error {
 // forms of a history are one of these. It stops in front of any other form, and of one that does not end within the
 // buffer.
 func (r *Reader) plain(items []Value) []Value {
-	text, at := r.in.buffer, r.in.at
+	text, at, before := r.in.buffer, r.in.at, len(items)
 	for at < len(text) {
-		c, end, hash := text[at], at+1, uint32(0)
-		kind, n, name := Nil, int64(0), ""
-		switch {
+		from := at
+		switch c := text[at]; {
+		case c-'0' <= 9:
+			items, at = naturals(items, text, at)
 		case c == ' ' || c == ',' || c == ':' && r.json:
 			at++
-			r.in.at = at
-			continue
-		case c-'0' <= 9:
-			kind, n = Int, int64(c-'0')
-			for ; end < len(text) && text[end]-'0' <= 9; end++ {
-				n = 10*n + int64(text[end]-'0')
+		case c == ':' || c == '"':
+			items, at = r.name(items, text, at)
+		case c == 'n':
+			if end := at + len(r.null); end < len(text) && string(text[at:end]) == r.null && delimits(text[end]) {
+				items, at = append(items, Value{}), end
 			}
-			if end-at > 19 || n < 0 || c == '0' && end > at+1 { // 19 digits overflow at most into the sign
-				return items
-			}
-		case c == ':':
-			for ; end < len(text) && !delimits(text[end]); end++ {
-				hash = 31*hash + uint32(text[end])
-			}
-			if end == at+1 || text[at+1] == ':' {
-				return items
-			}
-			kind, name = Keyword, r.recentText(text[at+1:end], hash)
-		case c == '"':
-			for ; end < len(text) && text[end] != '"' && text[end] != '\\' && text[end] != '\n'; end++ {
-				hash = 31*hash + uint32(text[end])
-			}
-			if end == len(text) || text[end] != '"' {
-				return items
-			}
-			kind, name = String, r.recentText(text[at+1:end], hash)
-			end++
-		case c == 'n' && !r.json && bytes.HasPrefix(text[at:], []byte("nil")):
-			end = at + len("nil")
-		case c == 'n' && r.json && bytes.HasPrefix(text[at:], []byte("null")):
-			end = at + len("null")
-		default:
-			return items
 		}
-		if c != '"' && (end == len(text) || !delimits(text[end])) {
-			return items
+		if at == from {
+			break
 		}
-		items = append(items, Value{})
-		v := &items[len(items)-1] // setting it in place is much faster than copying a value that was just built
-		v.Kind, v.Int, v.Text = kind, n, name
-		r.count++
-		at, r.in.at = end, end
 	}
+	r.in.at = at
+	r.count += len(items) - before
 	return items
 }
 
-// recentText returns a name. The hash is any function of its bytes.
-func (r *Reader) recentText(name []byte, hash uint32) string {
-	slot := &r.recent[hash%uint32(len(r.recent))]
-	if string(name) != *slot {
-		*slot = string(name)
+// naturals adds the natural numbers at a position of a text, and returns the position behind them.
+func naturals(items []Value, text []byte, at int) ([]Value, int) {
+	for {
+		n, end := int64(0), at
+		for ; uint(end) < uint(len(text)) && text[end]-'0' <= 9; end++ {
+			n = 10*n + int64(text[end]-'0')
+		}
+		// A number of 19 digits overflows at most into the sign.
+		if end == at || end == len(text) || !delimits(text[end]) || end-at > 19 || n < 0 || text[at] == '0' && end > at+1 {
+			return items, at
+		}
+		items = append(items, Value{})
+		v := &items[len(items)-1] // Setting it in place is much faster than copying a value that was just built.
+		v.Kind, v.Int = Int, n
+		if text[end] != ' ' && text[end] != ',' {
+			return items, end
+		}
+		at = end + 1
 	}
-	return *slot
 }
+
+// recentName is a text that a [Reader] has read. Its hash has the last eight bytes, combined with any earlier ones.
+type recentName struct {
+	hash uint64
+	text string
+}
+
+// name adds the keyword or the string at a position of a text, and returns the position behind it.
+func (r *Reader) name(items []Value, text []byte, at int) ([]Value, int) {
+	kind, ends := Keyword, &delimiters
+	if text[at] == '"' {
+		kind, ends = String, &endsPlainString
+	}
+	hash, end := uint64(0), at+1
+	for ; uint(end) < uint(len(text)) && !ends[text[end]]; end++ {
+		hash = bits.RotateLeft64(hash, 8) ^ uint64(text[end])
+	}
+	name := text[at+1 : end]
+	if end == len(text) || kind == String && text[end] != '"' || kind == Keyword && (len(name) == 0 || name[0] == ':') {
+		return items, at
+	}
+	// This is multiplicative hashing with 2^64 over the golden ratio (Knuth, TAOCP 3, §6.4).
+	slot := &r.recent[hash*0x9e3779b97f4a7c15>>(64-recentBits)]
+	if slot.hash != hash || len(slot.text) != len(name) || len(name) > 8 && slot.text != string(name) {
+		*slot = recentName{hash, string(name)}
+	}
+	items = append(items, Value{})
+	v := &items[len(items)-1]
+	v.Kind, v.Text = kind, slot.text
+	if kind == String || text[end] == ' ' {
+		end++
+	}
+	return items, end
+}
+
+// endsPlainString has the bytes at which a string ends, or needs the general path.
+var endsPlainString = [256]bool{'"': true, '\\': true, '\n': true}

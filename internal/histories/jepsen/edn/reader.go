@@ -22,6 +22,8 @@ const (
 // would double the memory that a long list needs.
 const maxCopied = 1 << 14
 
+const recentBits = 10
+
 // Reader reads forms from a stream. It must not be used by several goroutines at once.
 type Reader struct {
 	// ByValue reads numbers by their values instead of their notation: 3.0, 3M and 6/2 are the integer 3, and 1.50M is
@@ -30,26 +32,28 @@ type Reader struct {
 
 	in       input
 	json     bool
+	null     string // It is the word for nil.
 	start    int    // line at which the last form from Next starts
 	token    []byte // the current token
 	ends     byte   // the end of the list that Enter stepped into; 0: none
 	err      error
-	count    int               // forms within the current form from Next
-	unended  []Value           // items of the forms around the current one
-	finished []Value           // items of the last form from Next
-	names    map[string]string // texts that occurred, so that each is stored once
-	recent   [1024]string      // some of them by hash, which is faster
+	count    int                         // forms within the current form from Next
+	unended  []Value                     // items of the forms around the current one
+	finished []Value                     // items of the last form from Next
+	names    map[string]string           // texts that occurred, so that each is stored once
+	recent   [1 << recentBits]recentName // some of them by hash, which is faster
 }
 
 // NewReader returns a Reader of r. It reads ahead.
 func NewReader(r io.Reader) *Reader {
-	return &Reader{in: input{from: r, line: 1}, names: make(map[string]string)}
+	return &Reader{in: input{from: r, line: 1}, null: "nil", names: make(map[string]string)}
 }
 
 // NewJSONReader returns a Reader of a document in JSON. Its objects become maps whose keys are keywords.
 func NewJSONReader(r io.Reader) *Reader {
 	reader := NewReader(r)
 	reader.json = true
+	reader.null = "null"
 	reader.ByValue = true
 	return reader
 }
@@ -267,7 +271,9 @@ func (r *Reader) itemsFrom(first int, kind Kind, end byte, depth int) (Value, er
 			r.unended = append(r.unended, item)
 		}
 	}
-	if items := r.unended[first:]; len(items) > maxCopied {
+	if items := r.unended[first:]; depth == maxDepth && len(items) > 0 { // No other form follows before Next returns.
+		v.Items = slices.Clip(items)
+	} else if len(items) > maxCopied {
 		v.Items = slices.Clip(items)
 		r.unended = slices.Clone(r.unended[:first])
 	} else if len(items) > 0 {
@@ -419,16 +425,13 @@ func (r *Reader) atom() (Value, error) {
 		return Integer(n), nil
 	}
 	switch string(token) {
-	case "nil":
+	case "nil", r.null:
 		return Value{}, nil
 	case "true":
 		return Value{Kind: Bool, Int: 1}, nil
 	case "false":
 		return Value{Kind: Bool}, nil
-	case "null":
-		if r.json {
-			return Value{}, nil
-		}
+
 	}
 	if token[0] == ':' {
 		r.token = bytes.TrimLeft(token, ":") // ::a is a keyword of the namespace where it is read
