@@ -72,7 +72,8 @@ func (f *File) read(path string, o Options, sorted bool, limit *memoryLimit) err
 		f.tests = append(f.tests, f.History)
 	}
 	reader := files.Reader{
-		Mapping: o.Mapping, Sorted: sorted, MayBeCut: true, Initial: o.Initial, ReusesResults: true, Progress: limit.check,
+		Mapping: o.Mapping, Sorted: sorted, MayBeCut: true, Initial: o.Initial, ReusesTransactions: true,
+		Progress: limit.check,
 	}
 	reader.NextTest = func(ended reading.Report) error {
 		if err := f.finish(ended); err != nil {

@@ -47,7 +47,7 @@ func (s *spool) add(e *histories.Event) error {
 		s.events = slices.Grow(s.events, len(s.events)+1) // append grows by a quarter, and would copy more
 	}
 	s.events = append(s.events, *e)
-	if e.F == "txn" && e.Type != histories.Invoke { // The reader may overwrite its value.
+	if e.F == "txn" { // The reader may overwrite its value.
 		s.events[len(s.events)-1].Value = mapIntegers(e.Value, func(n int64) int64 { return n })
 	}
 	if len(s.events) > s.max {

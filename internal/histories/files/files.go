@@ -39,8 +39,8 @@ type Reader struct {
 	MayBeCut bool
 	// Initial is as in [jepsen.Reader].
 	Initial string
-	// ReusesResults is as in [jepsen.Reader].
-	ReusesResults bool
+	// ReusesTransactions is as in [jepsen.Reader].
+	ReusesTransactions bool
 	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
 	Progress func() error
 }
@@ -85,7 +85,8 @@ func (r Reader) scan(path string, yield func(*histories.Event) error) (report re
 	}
 	watched := &watcher{text: usertext.Checked(text.Reader), stored: text.stored, progress: r.Progress}
 	reader := jepsen.Reader{
-		Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut, Initial: r.Initial, ReusesResults: r.ReusesResults,
+		Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut, Initial: r.Initial,
+		ReusesTransactions: r.ReusesTransactions,
 	}
 	switch formatOf(head) {
 	case capsize:

@@ -54,6 +54,8 @@ type invocation struct {
 	value   histories.Value
 	// isRecord: the argument is a map that stands for itself, so a map in the result has no fields either.
 	isRecord bool
+	// request and result are the memory of its values if it is a transaction, and [Reader].ReusesTransactions is set.
+	request, result scratch
 }
 
 func newConverter(h Reader, yield func(*histories.Event) error) *converter {
@@ -149,6 +151,9 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	}
 	defer c.end(o, begun)
 	e.Process = begun.process
+	if begun.f == checkTxn {
+		o.scratch = &begun.result
+	}
 	value, err := c.convert(o, e, begun)
 	if e.Type == histories.OK && err == nil && (e.F == checkTxn) == (begun.f == checkTxn) {
 		c.readResult(o, e, value, begun)
@@ -182,6 +187,12 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 }
 
 func (c *converter) invoke(o *op, e *histories.Event) error {
+	if len(c.idle) == 0 {
+		c.idle = append(c.idle, new(invocation))
+	}
+	begun := c.idle[len(c.idle)-1]
+	c.idle = c.idle[:len(c.idle)-1]
+	o.scratch = &begun.request
 	argument, err := c.convert(o, e, nil)
 	if err != nil {
 		return err
@@ -207,13 +218,8 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 		process = c.fresh
 		c.fresh++
 	}
-	var begun *invocation
-	if last := len(c.idle) - 1; last >= 0 {
-		begun, c.idle = c.idle[last], c.idle[:last]
-	} else {
-		begun = new(invocation)
-	}
-	*begun = invocation{process: process, index: o.index, f: e.F, key: e.Key, value: e.Value}
+	begun.process, begun.index = process, o.index
+	begun.f, begun.key, begun.value = e.F, e.Key, e.Value
 	begun.isRecord = argument.Kind == edn.Map && !hasFields(e.F)
 	if e.Process = process; o.anonymous {
 		c.unnamed = append(c.unnamed, begun)
@@ -284,9 +290,11 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (value
 	}
 	if transaction(o.F, value) {
 		e.F = checkTxn
-		c.memory.reuse(c.reader.ReusesResults && begun != nil && begun.f == checkTxn)
+		if c.reader.ReusesTransactions {
+			c.memory.reused = o.scratch
+		}
 		e.Value, err = c.transaction(value.Items, e.Key)
-		c.memory.reuse(false)
+		c.memory.reused = nil
 		if o.offsets.Kind == edn.Map {
 			e.Value = pollsFrom(&o.offsets)
 		}
@@ -441,5 +449,5 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 			}
 		}
 	}
-	return histories.Micros(micros...), nil
+	return c.memory.value(micros), nil
 }

@@ -50,9 +50,9 @@ type Reader struct {
 	MayBeCut bool
 	// Initial is the value with which registers begin, such as ":blank". A read of it is not taken for an error.
 	Initial string
-	// ReusesResults lets the completion of a transaction overwrite the value of the previous one, which saves most
-	// allocations. A caller that keeps such a value must copy it.
-	ReusesResults bool
+	// ReusesTransactions lets a transaction overwrite the values of one that has completed, which saves most
+	// allocations. A caller that keeps such a value beyond its completion must copy it.
+	ReusesTransactions bool
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {
@@ -139,7 +139,8 @@ type op struct {
 	mismatch    bool        // the mapping says that it is a compare-and-swap that found another value
 	subtracts   bool        // the mapping says that it is an addition of the negative argument
 	line        int
-	size        int // forms within it
+	size        int      // forms within it
+	scratch     *scratch // It is the memory that its transaction may overwrite, or nil.
 }
 
 // fill sets the fields of an operation from its map.

@@ -145,9 +145,9 @@ var fieldMeanings = map[string]string{
 func (m *meanings) field(position int, name string) string {
 	last := &m.lastFields[position%len(m.lastFields)]
 	if last.name != name {
-		last.name = name
 		last.meaning = m.meaningOfField(name)
 	}
+	last.name = name // Texts that share their memory are compared faster.
 	return last.meaning
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -125,7 +126,7 @@ func (p *preview) add(o *op, f string) {
 	if o.size > maxSampledSize {
 		sampled.value = outline(&o.value)
 	}
-	p.sample = append(p.sample, sampled.clone())
+	p.sample = append(memory.Grow(p.sample, 1), sampled.clone())
 }
 
 // outline returns a large value without the elements, which do not matter to the layout.
