@@ -125,7 +125,8 @@ type TransactionLog struct {
 	// none.
 	invalid   string
 	invalidAt int
-	// mismatch describes a transaction whose answer has other steps than its request. It is empty if there is none.
+	// mismatch describes a transaction whose answer has other steps than its request. It is empty if there is none, or if
+	// another package has filled the log.
 	mismatch string
 	buffer   []transactions.Micro
 }
@@ -140,10 +141,7 @@ func (l *TransactionLog) Add(op *histories.Operation) {
 		l.invalidAt = op.Invoked
 		l.invalid = fmt.Sprintf("invalid transaction at event %d: %v", op.Invoked, err)
 	}
-	if l.mismatch == "" && op.Type == histories.OK && !repeatsSteps(op) {
-		l.mismatch = fmt.Sprintf("the answer to a transaction has other steps than its request, so it is unknown what "+
-			"the system did: process %d%s sent %.200s and got %.200s", op.Process, checkers.On(*op), op.Input, op.Output)
-	}
+
 	l.txns.Add(txn)
 	l.hasRead = l.hasRead || hasRead(txn)
 	l.buffer = txn.Micros
@@ -168,6 +166,10 @@ func transactionsOf(history source, mayContinue func() bool) (*TransactionLog, e
 		}
 		count++
 		read.Add(op)
+		if read.mismatch == "" && op.Type == histories.OK && !RepeatsRequest(op.Input, op.Output, false /* mayFillIn */) {
+			read.mismatch = fmt.Sprintf("the answer to a transaction has other steps than its request, so it is unknown what "+
+				"the system did: process %d%s sent %.200s and got %.200s", op.Process, checkers.On(*op), op.Input, op.Output)
+		}
 	})
 	return read, err
 }
@@ -320,15 +322,18 @@ func orderOf(a transactions.Anomaly) []checkers.Precedence {
 	return order
 }
 
-// repeatsSteps reports whether the answer to a transaction differs from its request only in the results of the reads.
-func repeatsSteps(op *histories.Operation) bool {
-	asked, _ := op.Input.Micros()
-	done, _ := op.Output.Micros()
+// RepeatsRequest reports whether the answer to a transaction differs from its request only in the results of the reads.
+// If mayFillIn is true, the answer may also give a value to any other step that the request has left without one.
+func RepeatsRequest(request, answer histories.Value, mayFillIn bool) bool {
+	asked, _ := request.Micros()
+	done, _ := answer.Micros()
 	if len(asked) != len(done) {
 		return false
 	}
 	for i := range asked {
-		if a, b := &asked[i], &done[i]; a.F != b.F || a.Key != b.Key || a.F != "r" && !a.Value.Equal(b.Value) {
+		a, b := &asked[i], &done[i]
+		isOpen := a.F == "r" || mayFillIn && a.Value.IsNil()
+		if a.F != b.F || a.Key != b.Key || !isOpen && !a.Value.Equal(b.Value) {
 			return false
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/intmap"
+	"github.com/capsize-raft/capsize/internal/checkers/operations"
 )
 
 // completions finds successful operations whose completion states another change than their invocation. The file does
@@ -48,8 +49,7 @@ func (c *completions) add(e *histories.Event) {
 func contradicts(e *histories.Event, invoked histories.Value) bool {
 	if e.F == "txn" {
 		asked, _ := invoked.Micros()
-		done, _ := e.Value.Micros()
-		return !repeatsRequest(asked, done) &&
+		return !operations.RepeatsRequest(invoked, e.Value, true /* mayFillIn */) &&
 			!slices.ContainsFunc(asked, func(m histories.Micro) bool { return m.F == "send" || m.F == "poll" })
 	}
 	if e.Value.IsNil() || e.Value.Equal(invoked) {
@@ -61,20 +61,6 @@ func contradicts(e *histories.Event, invoked histories.Value) bool {
 	}
 	_, isOwner := e.Value.Ints()
 	return e.F != "acquire" || !isOwner && e.Revision == 0
-}
-
-// repeatsRequest reports whether the steps of a completion have the changes that their invocation has stated.
-func repeatsRequest(asked, done []histories.Micro) bool {
-	if len(asked) != len(done) {
-		return false
-	}
-	for i := range asked {
-		if a, b := &asked[i], &done[i]; a.F != b.F || a.Key != b.Key ||
-			a.F != "r" && !a.Value.IsNil() && !a.Value.Equal(b.Value) {
-			return false
-		}
-	}
-	return true
 }
 
 // misleads reports whether a violation may follow from the way in which the checkers resolve a contradiction. They
