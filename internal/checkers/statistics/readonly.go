@@ -18,14 +18,14 @@ const (
 	minReadOnlyTime  = 3 * time.Second
 )
 
-// updateCounts counts the updates of a history by their outcomes.
+// updateCounts counts the updates of a history by their outcomes, up to the first one that has succeeded.
 type updateCounts struct {
 	ok, failed, unknown int
 	lastError           string
 }
 
 func (u *updateCounts) add(op *histories.Operation) {
-	if !histories.IsUpdate(op.F, op.Input) || op.IsInitial() {
+	if u.ok > 0 || !histories.IsUpdate(op.F, op.Input) || op.IsInitial() {
 		return
 	}
 	switch op.Type {

@@ -144,6 +144,10 @@ func (c counter) counts() map[string]checkers.Counts {
 		all.OK, all.Fail, all.Info = all.OK+n.OK, all.Fail+n.Fail, all.Info+n.Info
 		all.Refused += n.Refused
 		byName[f] = n.measured()
+		if len(c) == 1 { // The total need not be sorted again.
+			byName[""] = byName[f]
+			return byName
+		}
 		all.latencies = append(memory.Grow(all.latencies, len(n.latencies)), n.latencies...)
 	}
 	byName[""] = all.measured()

@@ -18,6 +18,9 @@ func (c *check) checkInternal() {
 			if !c.step(1) {
 				return
 			}
+			if c.own[at] == none && c.seen[at] == none {
+				continue // It is the first access of its transaction to the key.
+			}
 			if key.list {
 				c.step(len(c.elements(at)) / 16)
 				c.internalList(at)

@@ -33,13 +33,14 @@ var imported = []string{mutex, reentrantMutex, accounts, texts, multiRegister, k
 // content is what the operations of a history hold. Their names alone mislead, since a test may call a transaction
 // "read".
 type content struct {
-	operations []operation     // of clients
-	micros     map[string]bool // of transactions
+	operations []operation // of clients
 	// written is a bit set, in words of 64 bits, of the hashes of the keys and values that were added, or written by
 	// transactions. Most tests count their values up, so many share a word.
 	written map[uint64]uint64
 	seed    maphash.Seed
 
+	appends    bool // A transaction appends to a list.
+	usesLogs   bool // A transaction sends or polls messages.
 	repeats    bool // a value was added twice, or transactions wrote a value of a register twice
 	empties    bool // an operation removes the value of a register, or expects that it has none
 	spellsNil  bool // a read returns the text nil
@@ -77,7 +78,7 @@ const (
 var noValue = histories.Word("nil")
 
 func newContent() *content {
-	return &content{micros: make(map[string]bool), written: make(map[uint64]uint64), seed: maphash.MakeSeed()}
+	return &content{written: make(map[uint64]uint64), seed: maphash.MakeSeed()}
 }
 
 func (c *content) find(name string) *operation {
@@ -152,12 +153,13 @@ func (c *content) invoked(e *histories.Event) {
 	case "txn":
 		steps, _ := e.Value.Micros()
 		for i := range steps {
-			m := &steps[i]
-			if !c.micros[m.F] && len(c.micros) < reading.MaxNames {
-				c.micros[m.F] = true
-			}
-			if m.F == "w" {
+			switch m := &steps[i]; m.F {
+			case "w":
 				c.write(m.Key, m.Value)
+			case "append":
+				c.appends = true
+			case "send", "poll":
+				c.usesLogs = true
 			}
 		}
 	case "write", "delete":
@@ -220,9 +222,9 @@ func (c *content) workload() string {
 		return "echo"
 	case c.has("broadcast"):
 		return eventual.Broadcast
-	case c.micros["send"] || c.micros["poll"]:
+	case c.usesLogs:
 		return "kafka"
-	case c.has("txn") && c.micros["append"]:
+	case c.has("txn") && c.appends:
 		return "list-transactions"
 	case c.has("txn") && c.repeats:
 		return multiRegister
