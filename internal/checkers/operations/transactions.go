@@ -21,9 +21,7 @@ import (
 // "r") or on registers ("w" and "r").
 type Transactions struct {
 	// Model is the required model, where 0 means strict serializability.
-	Model transactions.Model
-	// Keys is the order of the writes to each register.
-	Keys   transactions.KeyOrder
+	Model  transactions.Model
 	Limits checkers.Limits
 }
 
@@ -99,7 +97,7 @@ func (t *Transactions) judgeLog(
 	read.txns.SortByID()
 	loaded := memory.Begin(t.Limits.Memory)
 	defer loaded.End()
-	checked := read.txns.Check(transactions.Options{Model: t.Model, Keys: t.Keys, Limit: transactions.Limit{
+	checked := read.txns.Check(transactions.Options{Model: t.Model, Limit: transactions.Limit{
 		Time: t.Limits.Timeout, Elapsed: time.Since(started), Interrupted: ctx.Done(),
 		Memory: int64(t.Limits.Memory), Used: int64(t.Limits.Memory) - loaded.Room(),
 	}})

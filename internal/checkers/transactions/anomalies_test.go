@@ -238,27 +238,10 @@ var stories = []struct {
 		4 p1 @2-3: r x 2
 		5 p2 @0-1: r x 1
 		6 p2 @2-3: r x 2`, strongest: StrictSerializable},
-	{name: "a register: a promise of linearizable keys makes a fractured read", text: `
-		1 @0-1: w x 1, w y 1
-		2 @2-3: w x 2, w y 2
-		3 @2-9: r x 2, r y 1`, kinds: "G-single", strongest: ReadCommitted, options: Options{Keys: Linearizable}},
-	{name: "a register: the same without the promise", text: `
+	{name: "a register: a fractured read that only real time shows", text: `
 		1 @0-1: w x 1, w y 1
 		2 @2-3: w x 2, w y 2
 		3 @2-9: r x 2, r y 1`, kinds: "G-single-realtime", strongest: StrongSessionSerializable},
-	{name: "a register: a promise of linearizable keys is not kept", text: `
-		1: w x 1
-		2: w x 2
-		3 @0-1: r x 1
-		4 @2-3: r x 2
-		5 @4-5: r x 1`, kinds: "cyclic-versions", strongest: StrongSessionSerializable, options: Options{Keys: Linearizable}, says: "in a cycle"},
-	{name: "a register: a promise of linearizable keys is not kept, by one that is there and gone", text: `
-		1 @0-1: w x 1
-		2 @4-5: r x nil`, kinds: "G-single-realtime cyclic-versions", strongest: StrongSessionSerializable, options: Options{Keys: Linearizable}, says: "register x went back"},
-	{name: "a register: a promise of sequential keys is not kept", text: `
-		1: w x 1
-		3 p1 @0-1: r x 1
-		5 p1 @4-5: r x nil`, kinds: "G-single-process cyclic-versions", strongest: Serializable, options: Options{Keys: Sequential}},
 }
 
 func TestEachAnomalyIsFoundAndNothingElse(t *testing.T) {

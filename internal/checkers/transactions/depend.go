@@ -32,13 +32,6 @@ func (c *check) depend() {
 			c.dependRegister(int32(k))
 		}
 	}
-	switch c.options.Keys {
-	case Sequential:
-		c.useKeyOrder(c.processVersions, StrongSessionSnapshotIsolation)
-	case Linearizable:
-		c.useKeyOrder(c.realtimeVersions, StrongSnapshotIsolation)
-	case Unordered:
-	}
 }
 
 // dependList adds the edges of a list. The version that a read returned is identified by its last

@@ -182,8 +182,6 @@ const (
 	// IncompatibleOrder: of two reads of a list, neither is a prefix of the other, or a read contains the elements
 	// of a transaction in another order than they were appended.
 	IncompatibleOrder Kind = "incompatible-order"
-	// CyclicVersions: the versions of a register contradict the guarantee in Options.Keys.
-	CyclicVersions Kind = "cyclic-versions"
 	// G1a is an aborted read: of a write by a failed transaction.
 	G1a Kind = "G1a"
 	// G1b is an intermediate read: of a write that the same transaction replaced.

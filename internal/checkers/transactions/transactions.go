@@ -68,26 +68,10 @@ type Txn struct {
 // Never is the Return of a transaction that did not return.
 const Never = math.MaxInt64
 
-// KeyOrder is what is known about the order of a register's versions.
-type KeyOrder uint8
-
-const (
-	// Unordered: nothing is known.
-	Unordered KeyOrder = iota
-	// Sequential: no process observes a key going back.
-	Sequential
-	// Linearizable: each key by itself is linearizable.
-	Linearizable
-)
-
 // Options select the model to check and the limits. The zero Options check strict serializability
 // without limits.
 type Options struct {
 	Model Model // to check; 0: StrictSerializable
-	// Keys is what the system guarantees for each register. The search for anomalies of models without
-	// sessions or real time relies on it. Without it, the order of versions comes only from transactions
-	// that read a key before they wrote it. A violation of the guarantee is the anomaly CyclicVersions.
-	Keys  KeyOrder
 	Limit Limit
 	Keep  int // anomalies of a kind that are explained; others are only counted; 0: 10
 }

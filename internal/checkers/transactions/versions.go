@@ -1,9 +1,7 @@
 package transactions
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/memory"
 )
@@ -246,75 +244,4 @@ func (c *check) readers(k int32) []reading {
 	}
 	c.readings = readers
 	return c.sortReadings(readers)
-}
-
-// useKeyOrder adds the successions that Options.Keys guarantees to the dependencies. If the versions of
-// a register succeed each other in a cycle, the guarantee is broken, which rules out the model that
-// gives it; the successions of this register are ignored.
-func (c *check) useKeyOrder(order versionOrder, rulesOut Model) {
-	var edges []edge
-	c.eachKey(nil, func(of []observation, found []succession) []succession {
-		edges = edges[:0]
-		for _, o := range of {
-			if o.first != o.last && o.first != none {
-				edges = append(edges, edge{from: o.first, to: o.last})
-			}
-		}
-		return order(of, found)
-	}, func(k int32, found []succession) {
-		for _, s := range found {
-			if s.to == none {
-				c.report(CyclicVersions, rulesOut, func() Anomaly {
-					return Anomaly{Key: c.keys[k].name, Txns: []int{int(s.earlier), int(s.in)}, Text: fmt.Sprintf(
-						"register %s went back: %s observed a value, and later %s read it as never written", c.keys[k].name,
-						c.name(s.earlier), c.name(s.in))}
-				})
-				return
-			}
-			if s.from != none {
-				edges = append(edges, edge{from: s.from, to: s.to})
-			}
-		}
-		if cycle := c.versionCycle(edges); cycle != nil {
-			c.report(CyclicVersions, rulesOut, func() Anomaly { return c.explainVersions(k, cycle) })
-			return
-		}
-		c.follow(k, c.distinct(found))
-	})
-}
-
-// versionCycle returns the writers of versions of one register that succeed each other in a cycle; nil
-// if there is none.
-func (c *check) versionCycle(edges []edge) (cycle []int32) {
-	place := make(map[int32]int32)
-	var txns []int32
-	for _, e := range edges {
-		for _, t := range [...]int32{e.from, e.to} {
-			if _, known := place[t]; !known {
-				place[t] = int32(len(txns))
-				txns = append(txns, t)
-			}
-		}
-	}
-	g := compress(edges, func(t int32) int32 { return place[t] }, txns)
-	components := c.components(g, walk{})
-	if len(components) == 0 {
-		return nil
-	}
-	for _, at := range c.shortest(g, components[0], walk{}) {
-		cycle = append(cycle, txns[place[edges[g.edge[at]].from]])
-	}
-	return cycle
-}
-
-func (c *check) explainVersions(k int32, cycle []int32) Anomaly {
-	var text strings.Builder
-	fmt.Fprintf(&text, "the values of register %s were observed in a cycle, each before the next:", c.keys[k].name)
-	a := Anomaly{Key: c.keys[k].name}
-	for _, t := range cycle {
-		a.Txns = append(a.Txns, int(t))
-		fmt.Fprintf(&text, " %d (of %s)", c.wrote(t, k), c.name(t))
-	}
-	a.Text = text.String()
-	return a
 }
