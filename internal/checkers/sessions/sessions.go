@@ -58,17 +58,17 @@ type Options struct {
 
 // Violation is two operations of a session with versions in the wrong order.
 type Violation struct {
-	Guarantee Guarantee `json:"guarantee"`
-	Earlier   int       `json:"earlier"` // the operations, by their number from 0
-	Later     int       `json:"later"`
-	Text      string    `json:"text"`
+	Guarantee Guarantee
+	Earlier   int // the operations, by their number from 0
+	Later     int
+	Text      string
 }
 
 // Result is the result of a check. Without violations, every session observed what it should.
 type Result struct {
-	Violations []Violation       `json:"violations,omitempty"`
-	Counts     map[Guarantee]int `json:"counts,omitempty"`   // violations, including those without an explanation
-	Compared   map[Guarantee]int `json:"compared,omitempty"` // operations that were compared with an earlier one
+	Violations []Violation
+	Counts     map[Guarantee]int // violations, including those without an explanation
+	Compared   map[Guarantee]int // operations that were compared with an earlier one
 }
 
 // Checker compares each operation with the earlier ones of its session. Each operation counts at most

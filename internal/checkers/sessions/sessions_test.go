@@ -1,11 +1,8 @@
 package sessions
 
 import (
-	"encoding/json"
 	"math/rand/v2"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func read(session int, key string, version int64) Op {
@@ -120,13 +117,5 @@ func TestManyViolationsAreCountedAndAFewExplained(t *testing.T) {
 	result := check(ops, Options{Keep: 3})
 	if len(result.Violations) != 3 || result.Counts[MonotonicReads] != 50 || result.Compared[MonotonicReads] != 50 {
 		t.Errorf("%d explained, %v, %v", len(result.Violations), result.Counts, result.Compared)
-	}
-	data, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var again Result
-	if err := json.Unmarshal(data, &again); err != nil || !cmp.Equal(result, again) {
-		t.Errorf("%v: %s", err, cmp.Diff(result, again))
 	}
 }

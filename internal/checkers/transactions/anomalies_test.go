@@ -1,8 +1,6 @@
 package transactions
 
 import (
-	"encoding/json"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -351,26 +349,6 @@ func TestAFewAnomaliesAreExplainedButAllAreCounted(t *testing.T) {
 	result := Check(parse(t, text), Options{Keep: 4})
 	if len(result.Anomalies) != 4 || result.Counts[G1a] != 30 {
 		t.Errorf("%d explained, %v", len(result.Anomalies), result.Counts)
-	}
-}
-
-func TestAResultSurvivesJSON(t *testing.T) {
-	result := Check(parse(t, "1 @0-10: append x 1\n 2 @11-12: r x []"), Options{})
-	text, err := json.Marshal(result)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var back Result
-	if err := json.Unmarshal(text, &back); err != nil {
-		t.Fatal(err)
-	}
-	if !reflect.DeepEqual(back, result) {
-		t.Errorf("%s\ncame back as %+v", text, back)
-	}
-	for _, wrong := range []string{`{"verdict":"maybe"}`, `{"strongest":"eventual"}`} {
-		if err := json.Unmarshal([]byte(wrong), &back); err == nil {
-			t.Errorf("%s is taken", wrong)
-		}
 	}
 }
 

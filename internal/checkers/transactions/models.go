@@ -138,24 +138,6 @@ func (m Model) String() string {
 	return fmt.Sprintf("Model(%d)", uint8(m))
 }
 
-// MarshalText writes the name of the model.
-func (m Model) MarshalText() ([]byte, error) {
-	if int(m) >= len(models) {
-		return nil, fmt.Errorf("model %d is unknown: want 0 (none) to %d", uint8(m), len(models)-1)
-	}
-	return []byte(models[m].name), nil
-}
-
-// UnmarshalText is the inverse of MarshalText.
-func (m *Model) UnmarshalText(text []byte) (err error) {
-	if string(text) == models[0].name {
-		*m = 0
-		return nil
-	}
-	*m, err = ParseModel(string(text))
-	return err
-}
-
 // ParseModel returns the model with a name.
 func ParseModel(name string) (Model, error) {
 	for _, m := range byStrength {

@@ -100,81 +100,55 @@ const (
 	Invalid
 )
 
-var verdictNames = [...]string{"unknown", "valid", "invalid"}
-
 // String returns unknown, valid or invalid.
-func (v Verdict) String() string {
-	if int(v) < len(verdictNames) {
-		return verdictNames[v]
-	}
-	return fmt.Sprintf("Verdict(%d)", uint8(v))
-}
-
-// MarshalText writes the name of v.
-func (v Verdict) MarshalText() ([]byte, error) {
-	if int(v) >= len(verdictNames) {
-		return nil, fmt.Errorf("verdict %d is unknown: want 0 (unknown), 1 (valid) or 2 (invalid)", uint8(v))
-	}
-	return []byte(verdictNames[v]), nil
-}
-
-// UnmarshalText is the inverse of MarshalText.
-func (v *Verdict) UnmarshalText(text []byte) error {
-	for i, name := range verdictNames {
-		if string(text) == name {
-			*v = Verdict(i)
-			return nil
-		}
-	}
-	return fmt.Errorf("verdict %q: want unknown, valid or invalid", text)
-}
+func (v Verdict) String() string { return [...]string{"unknown", "valid", "invalid"}[v] }
 
 // Result is the result of a check.
 type Result struct {
-	Verdict Verdict `json:"verdict"`          // on Options.Model
-	Reason  string  `json:"reason,omitempty"` // why the verdict is Unknown
+	Verdict Verdict // on Options.Model
+	Reason  string  // why the verdict is Unknown
 	// Unfinished is true if a limit or an interruption ended the check, or one of its searches, before the model was
 	// proven or ruled out.
-	Unfinished bool `json:"unfinished,omitempty"`
+	Unfinished bool
 	// Proven: the verdict is Valid, and the history certainly satisfies the model. Otherwise Valid only means that no
 	// anomaly was found.
-	Proven    bool         `json:"proven,omitempty"`
-	Anomalies []Anomaly    `json:"anomalies,omitempty"`
-	Counts    map[Kind]int `json:"counts,omitempty"`   // anomalies by kind, including those without an explanation
-	Violated  []Model      `json:"violated,omitempty"` // the excluded models, each after the weaker ones
+	Proven    bool
+	Anomalies []Anomaly
+	Counts    map[Kind]int // anomalies by kind, including those without an explanation
+	Violated  []Model      // the excluded models, each after the weaker ones
 	// the last model up to StrictSerializable that is not excluded; 0: none
-	Strongest Model       `json:"strongest"`
-	Unchecked []Unchecked `json:"unchecked,omitempty"` // keys that the cycle search ignored
-	Txns      int         `json:"transactions"`        // committed transactions, and indeterminate ones that took effect
-	Edges     int         `json:"edges"`               // dependencies in the graph
+	Strongest Model
+	Unchecked []Unchecked // keys that the cycle search ignored
+	Txns      int         // committed transactions, and indeterminate ones that took effect
+	Edges     int         // dependencies in the graph
 }
 
 // Unchecked is a key whose reads and writes were ignored.
 type Unchecked struct {
-	Key string `json:"key"`
-	Why string `json:"why"`
+	Key string
+	Why string
 }
 
 // Anomaly is a violation of a consistency model.
 type Anomaly struct {
-	Kind     Kind   `json:"kind"`
-	RulesOut Model  `json:"rulesOut"`        // the weakest model that forbids it; all stronger ones forbid it, too
-	Key      string `json:"key,omitempty"`   // if it concerns one key
-	Txns     []int  `json:"txns"`            // positions in the argument of Check
-	Cycle    []Step `json:"cycle,omitempty"` // of a cycle: its steps, back to the first transaction
-	Text     string `json:"text"`            // the explanation
+	Kind     Kind
+	RulesOut Model  // the weakest model that forbids it; all stronger ones forbid it, too
+	Key      string // if it concerns one key
+	Txns     []int  // positions in the argument of Check
+	Cycle    []Step // of a cycle: its steps, back to the first transaction
+	Text     string // the explanation
 }
 
 // Step is one edge of a cycle: From must precede To.
 type Step struct {
-	From int    `json:"from"` // position in the argument of Check
-	To   int    `json:"to"`
-	Kind string `json:"kind"` // "ww", "wr", "rw", "process" or "realtime"
-	Key  string `json:"key,omitempty"`
+	From int // position in the argument of Check
+	To   int
+	Kind string // "ww", "wr", "rw", "process" or "realtime"
+	Key  string
 	// Values are the values that prove the step: "3" was written and read; in "3, 4", 4 replaced or
 	// followed 3; "3 unseen" was written and not read.
-	Values string `json:"values,omitempty"`
-	Text   string `json:"text"`
+	Values string
+	Text   string
 }
 
 // Check looks for anomalies in a history of transactions and decides whether it can satisfy the model of
