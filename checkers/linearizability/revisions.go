@@ -8,6 +8,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // conflictingRevisions checks the revisions of one key's operations. A revision counts changes. So if
@@ -80,25 +81,19 @@ func revisionText(core []histories.Operation) string {
 
 // revisionModel returns the model of a key whose revisions never go back.
 func revisionModel() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return int64(0) },
-		Step: func(state, input, _ any) (bool, any) {
-			op := input.(histories.Operation)
-			switch at := state.(int64); {
-			case op.Revision == 0 || op.Type == histories.Info:
-				return true, at
-			case op.Stale: // It may be behind, but what it has seen is committed.
-				return true, max(at, op.Revision)
-			case changes(&op):
-				return op.Revision > at, op.Revision
-			default:
-				return op.Revision >= at, max(at, op.Revision)
-			}
-		},
-		DescribeOperation: func(input, _ any) string {
-			op := input.(histories.Operation)
-			return fmt.Sprintf("%s, revision %d", op.F, op.Revision)
-		},
-		DescribeState: func(state any) string { return fmt.Sprintf("revision %d", state) },
+	describe := func(op histories.Operation) string { return fmt.Sprintf("%s, revision %d", op.F, op.Revision) }
+	return models.Of(0, stepRevision, describe, func(at int64) string { return fmt.Sprintf("revision %d", at) })
+}
+
+func stepRevision(at int64, op histories.Operation) (bool, int64) {
+	switch {
+	case op.Revision == 0 || op.Type == histories.Info:
+		return true, at
+	case op.Stale: // It may be behind, but what it has seen is committed.
+		return true, max(at, op.Revision)
+	case changes(&op):
+		return op.Revision > at, op.Revision
+	default:
+		return op.Revision >= at, max(at, op.Revision)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/workloads"
@@ -226,30 +227,20 @@ type balances [accounts]int64
 
 // Model returns the model of one bank. Inputs are [histories.Operation]; outputs are ignored.
 func Model() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any {
-			var b balances
-			for i := range b {
-				b[i] = opening
-			}
-			return b
-		},
-		Step: func(s, input, _ any) (bool, any) {
-			return step(s.(balances), input.(histories.Operation))
-		},
-		Hash: func(s any) uint64 {
-			b := s.(balances)
-			return mix(b[:])
-		},
-		DescribeOperation: func(input, _ any) string {
-			op := input.(histories.Operation)
-			if op.F == Read {
-				return "read → " + op.Output.String()
-			}
-			return op.F + " " + op.Input.String()
-		},
-		DescribeState: func(s any) string { return fmt.Sprint(s) },
+	first := balances(slices.Repeat([]int64{opening}, accounts))
+	model := models.Of(first, step, describe, func(b balances) string { return fmt.Sprint(b) })
+	model.Hash = func(s any) uint64 {
+		b := s.(balances)
+		return mix(b[:])
 	}
+	return model
+}
+
+func describe(op histories.Operation) string {
+	if op.F == Read {
+		return "read → " + op.Output.String()
+	}
+	return op.F + " " + op.Input.String()
 }
 
 // mix hashes balances.

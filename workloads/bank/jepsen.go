@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // Imported judges an imported history of transfers, such as that of Jepsen's bank tests. The number of accounts and
@@ -66,19 +67,13 @@ func (i *Imported) Checkers(limits checkers.Limits) []checkers.Checker {
 // unknownBank is the model of a bank with the balances of the first read. A state is a list of balances
 // without trailing zeros; nil: still unknown.
 func unknownBank(overdrafts bool) porcupine.Model {
-	known := Model()
-	return porcupine.Model{
-		Init: func() any { return []int64(nil) },
-		Step: func(s, input, _ any) (bool, any) {
-			return stepUnknown(s.([]int64), input.(histories.Operation), overdrafts)
-		},
-		Equal: func(a, b any) bool {
-			return (a.([]int64) == nil) == (b.([]int64) == nil) && slices.Equal(a.([]int64), b.([]int64))
-		},
-		Hash:              func(s any) uint64 { return mix(s.([]int64)) },
-		DescribeOperation: known.DescribeOperation,
-		DescribeState:     known.DescribeState,
+	step := func(state []int64, op histories.Operation) (bool, []int64) { return stepUnknown(state, op, overdrafts) }
+	model := models.Of(nil, step, describe, func(state []int64) string { return fmt.Sprint(state) })
+	model.Equal = func(a, b any) bool {
+		return (a.([]int64) == nil) == (b.([]int64) == nil) && slices.Equal(a.([]int64), b.([]int64))
 	}
+	model.Hash = func(s any) uint64 { return mix(s.([]int64)) }
+	return model
 }
 
 func stepUnknown(state []int64, op histories.Operation, overdrafts bool) (bool, []int64) {

@@ -9,22 +9,14 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // Model returns the model of one space. Inputs are [histories.Operation]; outputs are ignored. A state
 // is the items as text, "item=value", in order and separated by spaces.
 func Model() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(s, input, _ any) (bool, any) {
-			return step(s.(string), input.(histories.Operation))
-		},
-		DescribeOperation: func(input, _ any) string {
-			op := input.(histories.Operation)
-			return fmt.Sprintf("%s %s → %s", op.F, op.Input, op.Output)
-		},
-		DescribeState: func(s any) string { return "{" + strings.TrimSpace(s.(string)) + "}" },
-	}
+	describe := func(op histories.Operation) string { return fmt.Sprintf("%s %s → %s", op.F, op.Input, op.Output) }
+	return models.Of("", step, describe, func(state string) string { return "{" + strings.TrimSpace(state) + "}" })
 }
 
 func step(state string, op histories.Operation) (bool, string) {

@@ -8,12 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/fencing"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // Locks is a history of locks whose answers may name their clients, as those of Hazelcast do. Such an answer is a list
@@ -190,22 +189,15 @@ func (l lockOwners) Check(_ context.Context, run *checkers.Run) checkers.Result 
 // ReentrantCheckers returns the checkers of a lock that its owner may acquire again, with the same fencing token, and
 // must then release as often.
 func (l *Locks) ReentrantCheckers(limits checkers.Limits) []checkers.Checker {
-	model := porcupine.Model{
-		Init: func() any { return reentrantLock{} },
-		Step: func(s, input, _ any) (bool, any) {
-			op := input.(histories.Operation)
-			next, possible := s.(reentrantLock).step(&op, l.ownerOf(&op))
-			if !possible || op.Refused {
-				return op.Type != histories.OK, s
-			}
-			return true, next
-		},
-		DescribeOperation: func(input, _ any) string {
-			op := input.(histories.Operation)
-			return fmt.Sprintf("%s by %s (%s)", op.F, l.nameOf(&op), op.Type)
-		},
-		DescribeState: func(s any) string { return s.(reentrantLock).String() },
+	step := func(s reentrantLock, op histories.Operation) (bool, reentrantLock) {
+		next, possible := s.step(&op, l.ownerOf(&op))
+		if !possible || op.Refused {
+			return op.Type != histories.OK, s
+		}
+		return true, next
 	}
+	describe := func(op histories.Operation) string { return fmt.Sprintf("%s by %s (%s)", op.F, l.nameOf(&op), op.Type) }
+	model := models.Of(reentrantLock{}, step, describe, reentrantLock.String)
 	return append(l.OwnerCheckers(), &linearizability.Checker{Model: model, Optional: true, Limits: limits})
 }
 

@@ -67,7 +67,7 @@ func (e *etcd) model(use eventUse) porcupine.Model {
 		Step: func(s, input, _ any) (bool, any) { return e.step(s.(*store), input.(histories.Operation), use) },
 
 		Equal:             func(a, b any) bool { return e.equal(a.(*store), b.(*store)) },
-		DescribeOperation: describe,
+		DescribeOperation: func(input, _ any) string { return describe(input.(histories.Operation)) },
 		DescribeState:     func(s any) string { return s.(*store).String() },
 	}
 }

@@ -5,11 +5,10 @@ package stores
 import (
 	"fmt"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
 // The operations of MIT 6.5840 that a register of strings does not have.
@@ -24,15 +23,8 @@ const (
 
 // KeyValueCheckers returns the checkers for strings with versions. A read returns the string, or [version, string].
 func KeyValueCheckers(limits checkers.Limits) []checkers.Checker {
-	model := porcupine.Model{
-		Init: func() any { return versioned{} },
-		Step: func(s, input, _ any) (bool, any) { return s.(versioned).step(input.(histories.Operation)) },
-
-		DescribeOperation: describe,
-		DescribeState: func(s any) string {
-			return fmt.Sprintf("%q in version %d", s.(versioned).text, s.(versioned).version)
-		},
-	}
+	show := func(s versioned) string { return fmt.Sprintf("%q in version %d", s.text, s.version) }
+	model := models.Of(versioned{}, versioned.step, describe, show)
 	reads := func(op histories.Operation) bool { return op.F == "read" || op.Refused }
 	return []checkers.Checker{&linearizability.Checker{Model: model, Reads: reads, Limits: limits}}
 }
@@ -81,7 +73,6 @@ func textOf(v histories.Value) string {
 	return ""
 }
 
-func describe(input, _ any) string {
-	op := input.(histories.Operation)
+func describe(op histories.Operation) string {
 	return fmt.Sprintf("%s %s → %s (%s)", op.F, op.Input, op.Output, op.Type)
 }

@@ -1,6 +1,7 @@
 package models
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -25,25 +26,13 @@ func Set() porcupine.Model { return collection(stepSet, "add") }
 func Counter() porcupine.Model { return collection(stepCounter, "add", "add-and-get") }
 
 func collection(step func(state string, op histories.Operation) (bool, string), writes ...string) porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(s, input, _ any) (bool, any) {
-			op := input.(histories.Operation)
-			if op.F != "read" && !slices.Contains(writes, op.F) {
-				return false, s
-			}
-			return step(s.(string), op)
-		},
-		DescribeOperation: func(input, _ any) string { return describe(input.(histories.Operation)) },
-		DescribeState:     describeState,
+	stepKnown := func(state string, op histories.Operation) (bool, string) {
+		if op.F != "read" && !slices.Contains(writes, op.F) {
+			return false, state
+		}
+		return step(state, op)
 	}
-}
-
-func describeState(s any) string {
-	if s == "" {
-		return "nothing"
-	}
-	return s.(string)
+	return Of("", stepKnown, describe, func(state string) string { return cmp.Or(state, "nothing") })
 }
 
 // text writes elements as in a state.
@@ -98,12 +87,17 @@ func stepCounter(state string, op histories.Operation) (bool, string) {
 
 // describe formats an operation for pictures.
 func describe(op histories.Operation) string {
-	outcome := ""
-	if op.Type != histories.OK {
-		outcome = " (" + op.Type.String() + ")"
-	}
+	outcome := outcomeOf(op)
 	if op.F == "read" || op.F == "add-and-get" {
 		return fmt.Sprintf("%s → %s%s", op.F, op.Output, outcome)
 	}
 	return fmt.Sprintf("%s %s%s", op.F, op.Input, outcome)
+}
+
+// outcomeOf returns the end of the description of an operation, which is empty if it has succeeded.
+func outcomeOf(op histories.Operation) string {
+	if op.Type == histories.OK {
+		return ""
+	}
+	return " (" + op.Type.String() + ")"
 }

@@ -13,20 +13,14 @@ import (
 // Queue is the model of a first-in-first-out queue. A state is the elements as text, oldest first. An
 // indeterminate dequeue removes the oldest element; one that never took effect comes last.
 func Queue() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(s, input, _ any) (bool, any) {
-			return stepQueue(s.(string), input.(histories.Operation))
-		},
-		DescribeOperation: func(input, _ any) string {
-			op := input.(histories.Operation)
-			if op.F == "enqueue" {
-				return fmt.Sprintf("enqueue %s", op.Input)
-			}
-			return fmt.Sprintf("%s → %s", op.F, op.Output)
-		},
-		DescribeState: func(s any) string { return "[" + s.(string) + "]" },
+	return Of("", stepQueue, describeQueue, func(state string) string { return "[" + state + "]" })
+}
+
+func describeQueue(op histories.Operation) string {
+	if op.F == "enqueue" {
+		return fmt.Sprintf("enqueue %s", op.Input)
 	}
+	return fmt.Sprintf("%s → %s", op.F, op.Output)
 }
 
 func stepQueue(state string, op histories.Operation) (bool, string) {
@@ -34,7 +28,7 @@ func stepQueue(state string, op histories.Operation) (bool, string) {
 	switch op.F {
 	case "enqueue":
 		element, ok := op.Input.Int()
-		return ok, strings.TrimPrefix(state+" "+strconv.FormatInt(element, 10), " ")
+		return ok, with(state, element)
 	case "dequeue":
 		if op.Type != histories.OK {
 			return true, rest

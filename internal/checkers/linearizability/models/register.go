@@ -10,20 +10,27 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 )
 
+// Of returns a model whose states are of one type. Its step reports whether an operation is legal in a state, and
+// returns the next one.
+func Of[S any](
+	first S, step func(S, histories.Operation) (bool, S), describe func(histories.Operation) string, show func(S) string,
+) porcupine.Model {
+	return porcupine.Model{
+		Init:              func() any { return first },
+		Step:              func(s, input, _ any) (bool, any) { return step(s.(S), input.(histories.Operation)) },
+		DescribeOperation: func(input, _ any) string { return describe(input.(histories.Operation)) },
+		DescribeState:     func(s any) string { return show(s.(S)) },
+	}
+}
+
 // Register is the model of a register: a read returns the last written value, a compare-and-swap
 // succeeds if and only if it finds the expected value, and a delete leaves no value. An indeterminate operation may
 // have no effect.
 func Register() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return register{} },
-		Step: func(s, input, _ any) (bool, any) {
-			return stepRegister(s.(register), input.(histories.Operation))
-		},
-		Equal:             func(a, b any) bool { return a.(register) == b.(register) },
-		Hash:              func(s any) uint64 { return s.(register).hash() },
-		DescribeOperation: func(input, _ any) string { return describeRegister(input.(histories.Operation)) },
-		DescribeState:     func(s any) string { return s.(register).String() },
-	}
+	model := Of(register{}, stepRegister, describeRegister, register.String)
+	model.Equal = func(a, b any) bool { return a.(register) == b.(register) }
+	model.Hash = func(s any) uint64 { return s.(register).hash() }
+	return model
 }
 
 // register is the state of a register.
@@ -96,10 +103,7 @@ func refused(s register, found histories.Value, expected int64) bool {
 
 // describeRegister formats an operation for pictures.
 func describeRegister(op histories.Operation) string {
-	outcome := ""
-	if op.Type != histories.OK {
-		outcome = " (" + op.Type.String() + ")"
-	}
+	outcome := outcomeOf(op)
 	switch op.F {
 	case "read":
 		return "read → " + op.Output.String() + outcome

@@ -13,14 +13,7 @@ import (
 // Registers is the model of several registers that one transaction reads and writes atomically. A state is text: the
 // written registers in order of their names, with their values.
 func Registers() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(s, input, _ any) (bool, any) {
-			return stepRegisters(s.(string), input.(histories.Operation))
-		},
-		DescribeOperation: func(input, _ any) string { return describe(input.(histories.Operation)) },
-		DescribeState:     func(s any) string { return "{" + s.(string) + "}" },
-	}
+	return Of("", stepRegisters, describe, func(state string) string { return "{" + state + "}" })
 }
 
 func stepRegisters(state string, op histories.Operation) (bool, string) {

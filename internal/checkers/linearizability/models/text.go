@@ -12,14 +12,7 @@ import (
 // Text is the model of a register that holds a string, which is empty at first. "append" adds to its end. An
 // indeterminate change always takes effect; one that never did comes last.
 func Text() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(s, input, _ any) (bool, any) {
-			return stepText(s.(string), input.(histories.Operation))
-		},
-		DescribeOperation: func(input, _ any) string { return describe(input.(histories.Operation)) },
-		DescribeState:     func(s any) string { return s.(string) },
-	}
+	return Of("", stepText, describe, func(state string) string { return state })
 }
 
 // TextFor is [Text] for one history, or a part of it. If no read of the history begins with a text, none can follow it
