@@ -36,6 +36,12 @@ func (s *Leaders) Serve(nodes ...string) string {
 	return s.tellLeader(nodes, s.awaitCommit(nodes))
 }
 
+// Gather connects the nodes, and is then like [Leaders.Serve].
+func (s *Leaders) Gather(nodes ...string) string {
+	s.links.Connect(nodes...)
+	return s.Serve(nodes...)
+}
+
 // TryServe is like [Leaders.Serve] for nodes that may be unable to serve. It returns "" after the time of some
 // elections.
 func (s *Leaders) TryServe(elections float64, nodes ...string) string {
@@ -132,6 +138,12 @@ func (s *Leaders) Elect(node string, voters ...string) {
 	s.AwaitElected(node, voters...)
 }
 
+// ElectAndRead is [Leaders.Elect], followed by a read of the keys at the new leader.
+func (s *Leaders) ElectAndRead(node string, voters ...string) {
+	s.Elect(node, voters...)
+	s.clients.Read(node)
+}
+
 // AwaitElected is [Leaders.Elect] for nodes that an earlier move has connected.
 func (s *Leaders) AwaitElected(node string, voters ...string) {
 	s.clients.expectCandidate(node)
@@ -154,10 +166,8 @@ func (s *Leaders) outrunSpare(node string, voters []string) {
 // Inspect reads the keys from the state of one of three nodes, even if followers never answer from their own state. It
 // commits a write on only that node and the helper, so that the third node lags and must elect it.
 func (s *Leaders) Inspect(node, helper string) {
-	s.links.Connect(helper, node)
-	s.Serve(helper, node)
-	s.Elect(node, s.nodes.Others(node, helper)...)
-	s.clients.Read(node)
+	s.Gather(helper, node)
+	s.ElectAndRead(node, s.nodes.Others(node, helper)...)
 }
 
 // StopAtVictory waits until one of two nodes wins an election, and cuts all links before its first entry arrives. It

@@ -143,8 +143,7 @@ func commitOnlyMatching(s *moves.Player) {
 	s.Faults.End(delay)
 
 	// Make A the leader, so that the reads show whether it has applied its own tail.
-	s.Leaders.Elect(a, other)
-	s.Clients.Read(a)
+	s.Leaders.ElectAndRead(a, other)
 }
 
 // oldEntriesNotCounted tests that old entries are not committed by counting. This is figure 8 of the paper. A's tail

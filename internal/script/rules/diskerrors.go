@@ -192,7 +192,7 @@ func (s diskErrorPlayer) inBatch() {
 	}
 	s.Clients.Glance(a)
 	s.restartAfter(trap, a)
-	s.readWith(a, c)
+	s.Clients.Read(s.Leaders.Gather(a, c))
 }
 
 // failOnlyCopy commits a write without the absent node, and lets the disk of holder fail at that write. The holder then
@@ -203,7 +203,7 @@ func (s diskErrorPlayer) failOnlyCopy(leader, holder, absent string) {
 	s.writeIntoError(trap, leader, faultyWriteLimit)
 	s.sometimesWriteAgain(trap, leader)
 	s.restartAfter(trap, holder)
-	s.readWith(holder, absent)
+	s.Clients.Read(s.Leaders.Gather(holder, absent))
 }
 
 // inTruncation lets the operation fail while B replaces the tail of A. B needs A for a write meanwhile, which A must
@@ -218,7 +218,7 @@ func (s diskErrorPlayer) inTruncation() {
 	s.writeIntoError(trap, b, repairLimit)
 	s.sometimesWriteAgain(trap, b)
 	s.restartAfter(trap, a)
-	s.readWith(a, c)
+	s.Clients.Read(s.Leaders.Gather(a, c))
 }
 
 // inOwnSnapshot lets the operation fail while B takes a snapshot. It writes while that snapshot is held, so that the
@@ -235,7 +235,7 @@ func (s diskErrorPlayer) inNeededSnapshot() {
 	a, b, c := beginWithThree(s.Player)
 	s.Links.ConnectAndReset(a, b)
 	s.failSnapshot(a, b, func(count int) { s.tryWrites(a, count) })
-	s.readWith(b, c)
+	s.Clients.Read(s.Leaders.Gather(b, c))
 }
 
 // inSnapshotOfLeader lets the operation fail while A takes a snapshot.
@@ -316,7 +316,7 @@ func (s diskErrorPlayer) inNeededInstallation() {
 	s.confirmErrorInCatchUp(catchUp, trap)
 	s.Clients.TryWrite(a, faultyWriteLimit)
 	s.restartAfter(trap, c)
-	s.readWith(c, b)
+	s.Clients.Read(s.Leaders.Gather(c, b))
 	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
@@ -392,7 +392,7 @@ func (s diskErrorPlayer) inElection(role electionRole) {
 	restartAndAwait(s.Player, down, a)
 	s.Leaders.AwaitCampaign(0, term, a)
 	s.Faults.End(pause)
-	s.readWith(node, a)
+	s.Clients.Read(s.Leaders.Gather(node, a))
 }
 
 // confirmError waits for the operation to fail, for the given number of elections at most, and confirms that as the
@@ -438,10 +438,4 @@ func (s diskErrorPlayer) restartAfter(trap moves.Trap, node string) {
 	s.Faults.End(trap.Fault)
 	s.Faults.AwaitHealed(trap.Fault)
 	restartAndAwait(s.Player, failure, node)
-}
-
-// readWith reads the keys at the quorum of two nodes.
-func (s diskErrorPlayer) readWith(node, other string) {
-	s.Links.Connect(node, other)
-	s.Clients.Read(s.Leaders.Serve(node, other))
 }

@@ -119,8 +119,7 @@ func leaderIsReplaced(s *moves.Player) {
 
 	// B has now committed a write that A lacks, so of A and C only C can win.
 	s.Confirm(s.Clients.Acknowledged())
-	s.Leaders.Elect(c, a)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, a)
 }
 
 // minorityElectsNobody tests that a candidate needs the votes of a majority. If two votes of five were enough, or one
@@ -216,8 +215,7 @@ func voteSurvivesTimeout(s *moves.Player) {
 	areTermsUnchanged := s.Nodes.Term(b) == firstTerm+1 && s.Nodes.Term(c) == firstTerm
 	s.Confirm(moves.Saw(areTermsUnchanged,
 		"the voter was still in the term of its vote, and another node in the term before"))
-	s.Leaders.Elect(c, b)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, b)
 }
 
 // lateVote tests that a vote of an old term does not count. The link is cut while a vote is on its way, and the vote
@@ -318,8 +316,7 @@ func votesDoNotAddUp(s *moves.Player) {
 	s.Confirm(moves.Saw(reachedE, "a second voter took a later term of the candidate"))
 
 	// Give B a majority. If it has won, the reads miss the write.
-	s.Links.Connect(b, c, e)
-	s.Clients.Read(s.Leaders.Serve(b, c, e))
+	s.Clients.Read(s.Leaders.Gather(b, c, e))
 }
 
 // awaitLoneCampaign gives a node that was just isolated in the given term the time to campaign, and observes that it
@@ -344,8 +341,7 @@ func voteForCompleteLog(s *moves.Player) {
 	lags := s.Logs.Lacks(leaveBehind(s, a, c), c)
 	s.Confirm(lags, s.Leaders.AwaitCampaign(0, firstTerm, c))
 	s.Wait(s.Random.Float64() * maxJitter)
-	s.Links.Connect(b, c)
-	s.Clients.Read(s.Leaders.Serve(b, c))
+	s.Clients.Read(s.Leaders.Gather(b, c))
 }
 
 // voteForNewerLog tests that votes go to the newer log, not the longer one. By length alone only A could win the last
@@ -379,8 +375,7 @@ func candidateLearnsTerm(s *moves.Player) {
 	// A has the newer log and C has the later term, and together they must elect A.
 	isAhead := moves.Saw(s.Nodes.Term(c) > s.Nodes.Term(a), "the node that lags has the later term")
 	s.Confirm(lags, s.Nodes.WithTerms(isAhead))
-	s.Leaders.Elect(a, c)
-	s.Clients.Read(a)
+	s.Leaders.ElectAndRead(a, c)
 }
 
 // oldLeaderIsRejected tests that a follower rejects the leader of an old term. In the first round A is paused, so that

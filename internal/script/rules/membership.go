@@ -103,8 +103,7 @@ func membersSurviveRestart(s *moves.Player) {
 	s.Wait(replayWait)
 
 	// Two of them must now be able to serve.
-	s.Links.Connect(n[1:3]...)
-	s.Clients.Read(s.Leaders.Serve(n[1:3]...))
+	s.Clients.Read(s.Leaders.Gather(n[1:3]...))
 }
 
 // removedLeaderRetires tests that a removed leader counts for nothing. If A took itself for one of the three remaining

@@ -319,8 +319,7 @@ func restartLatecomer(s *moves.Player) {
 	s.Faults.Restart(moves.Kill, a)
 	leader := s.Leaders.Serve(a, b)
 	s.Faults.End(down)
-	s.Links.Connect(leader, c)
-	usedTerm := s.Nodes.Term(s.Leaders.Serve(leader, c))
+	usedTerm := s.Nodes.Term(s.Leaders.Gather(leader, c))
 	s.Links.IsolateAll()
 	restartAlone(s, c, usedTerm)
 }
@@ -365,8 +364,7 @@ func restartVoter(s *moves.Player) {
 	s.Leaders.Serve(a, voter)
 
 	// Return to the winner, which must not overwrite what the other two have committed.
-	s.Links.Connect(winner, voter)
-	s.Clients.Read(s.Leaders.Serve(winner, voter))
+	s.Clients.Read(s.Leaders.Gather(winner, voter))
 }
 
 // electionRole is the part that a node is likely to have in an election.
@@ -471,8 +469,7 @@ func repairSurvivesRestart(s *moves.Player) {
 	s.Links.IsolateAll()
 	s.Confirm(diverged)
 	s.Faults.Restart(moves.Kill, a)
-	s.Leaders.Elect(a, c)
-	s.Clients.Read(a)
+	s.Leaders.ElectAndRead(a, c)
 }
 
 // tornWrite tests that a node recovers from an incomplete write. The first round tears a write of B, and the second
@@ -493,12 +490,10 @@ func tornWrite(s *moves.Player) {
 
 	// Commit further writes on only A and B.
 	s.Heal()
-	s.Links.Connect(a, b)
-	s.Clients.Write(s.Leaders.Serve(a, b), shortTail)
+	s.Clients.Write(s.Leaders.Gather(a, b), shortTail)
 
 	// A second restart shows whether B has appended them behind the torn record, instead of removing it.
 	s.Links.IsolateAll()
 	s.Faults.Restart(moves.Kill, b)
-	s.Leaders.Elect(b, c)
-	s.Clients.Read(b)
+	s.Leaders.ElectAndRead(b, c)
 }

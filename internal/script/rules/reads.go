@@ -69,8 +69,7 @@ const staleAnswerWait = 0.25
 // read follows the new leader's first write at once.
 func deposedLeaderRead(s *moves.Player) {
 	a, b, c := beginWithThree(s)
-	s.Links.Connect(b, c)
-	s.Leaders.Serve(b, c)
+	s.Leaders.Gather(b, c)
 	s.Confirm(s.Clients.Acknowledged())
 	s.Clients.Ask(a)
 	s.Confirm(s.Nodes.StillLeads(a))

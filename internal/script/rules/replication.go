@@ -165,8 +165,7 @@ func lateAppend(s *moves.Player) {
 
 	// Connecting A to C delivers the old appends. Then make C the leader, so that the reads show its log.
 	s.Leaders.Elect(a, c)
-	s.Leaders.Elect(c, b)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, b)
 }
 
 // overtakenAppend tests that an append that was overtaken removes nothing. In the first round packets to C are lost,
@@ -195,8 +194,7 @@ func overtakenAppend(s *moves.Player) {
 	s.Faults.AwaitHealed(losing)
 
 	// B lacks the last writes, so the reads show whether C has kept them.
-	s.Leaders.Elect(c, b)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, b)
 }
 
 // lostAppend tests that an append that is lost is sent again. A remains the leader, so no election resets what it
@@ -205,8 +203,6 @@ func lostAppend(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.ConnectAndReset(a, b)
 	s.Confirm(s.Logs.Lacks(s.Clients.Write(a, longTail), c))
-	s.Links.Connect(a, c)
-	s.Leaders.Serve(a, c)
-	s.Leaders.Elect(c, b)
-	s.Clients.Read(c)
+	s.Leaders.Gather(a, c)
+	s.Leaders.ElectAndRead(c, b)
 }

@@ -114,8 +114,7 @@ func deposeWithUpdates(s *moves.Player) {
 	s.Updates.Offer(a)
 	s.Updates.AwaitSent()
 	s.Wait(spreadWait)
-	s.Links.Connect(b, c)
-	s.Confirm(s.Updates.Overwrite(s.Leaders.Serve(b, c)))
+	s.Confirm(s.Updates.Overwrite(s.Leaders.Gather(b, c)))
 	readAfterAnswers(s, a, b, c)
 }
 
@@ -159,8 +158,7 @@ func loseForwardedAnswers(s *moves.Player) {
 	switch {
 	case s.Round == leaderIsLost:
 		// The connections to A break only when C knows the new leader, to which it could forward the updates.
-		s.Links.Connect(b, c)
-		s.Leaders.Serve(b, c)
+		s.Leaders.Gather(b, c)
 		s.Faults.End(cut)
 		s.Updates.AwaitAnswers(resubmitWait)
 	case s.Round >= answerIsLate:
@@ -188,8 +186,7 @@ func forwardToDeposedLeader(s *moves.Player) {
 		s.Leaders.TryServe(campaignWait, b, c)
 		s.Updates.AwaitAnswers(commitWait)
 	}
-	s.Links.Connect(b, c)
-	s.Confirm(s.Updates.Overwrite(s.Leaders.Serve(b, c)))
+	s.Confirm(s.Updates.Overwrite(s.Leaders.Gather(b, c)))
 	readAfterAnswers(s, a, b, c)
 }
 
@@ -272,8 +269,7 @@ func repeatAtNewLeader(s *moves.Player) {
 // repeatCommitted catches a system in which only the node that has answered a request remembers its ID.
 func repeatCommitted(s *moves.Player, a, b, c string) {
 	updates, acknowledged := s.Updates.SendAndLoseAnswers(a)
-	s.Links.Connect(b, c)
-	leader := s.Leaders.Serve(b, c)
+	leader := s.Leaders.Gather(b, c)
 	s.Confirm(acknowledged)
 	s.Updates.Repeat(updates, leader)
 }

@@ -121,8 +121,7 @@ func returnBySnapshot(s *moves.Player, leader, node string, entries int, earlier
 	catchUp := s.Snapshots.BeginCatchUp(node, leader, s.Clients.Write(leader, entries))
 	s.Confirm(append(earlier, missedWhileDown(node, entries))...)
 	s.Heal()
-	s.Links.Connect(leader, node)
-	s.Leaders.Serve(leader, node)
+	s.Leaders.Gather(leader, node)
 	s.Snapshots.ConfirmSnapshot(catchUp)
 }
 
@@ -135,8 +134,7 @@ func missedWhileDown(node string, entries int) moves.Observation {
 func snapshotIsComplete(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	catchUpBySnapshot(s, a, c, backlog)
-	s.Leaders.Elect(c, b)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, b)
 }
 
 // snapshotReplacesLog tests that a snapshot replaces a conflicting log. In the first round the snapshot covers
@@ -153,8 +151,7 @@ func snapshotReplacesLog(s *moves.Player) {
 	catchUpBySnapshot(s, b, a, missed, diverged)
 	s.Links.IsolateAll()
 	s.Faults.Restart(moves.Kill, a)
-	s.Leaders.Elect(a, c)
-	s.Clients.Read(a)
+	s.Leaders.ElectAndRead(a, c)
 }
 
 // replaceLogOfRunningNode lets A get its snapshot without a restart, so that the clients of its tail still wait for
@@ -166,8 +163,7 @@ func replaceLogOfRunningNode(s *moves.Player) {
 	s.Links.Connect(a, b)
 	s.Leaders.Serve(b, a)
 	s.Snapshots.ConfirmSnapshot(catchUp)
-	s.Leaders.Elect(a, c)
-	s.Clients.Read(a)
+	s.Leaders.ElectAndRead(a, c)
 }
 
 // snapshotIsSentAgain tests that a snapshot arrives although connections break. A cannot finish a transfer to C for a
@@ -190,8 +186,7 @@ func snapshotIsSentAgain(s *moves.Player) {
 
 	// Repair the connections, and let A depend on C.
 	s.Faults.End(breaking)
-	s.Links.Connect(a, c)
-	leader := s.Leaders.Serve(a, c)
+	leader := s.Leaders.Gather(a, c)
 	s.Snapshots.ConfirmSnapshot(catchUp)
 	s.Confirm(s.Snapshots.Interrupted(catchUp))
 	s.Clients.Read(leader)
@@ -230,8 +225,7 @@ func snapshotUnderLoad(s *moves.Player) {
 	// End the faults, and let A depend on C.
 	s.Faults.End(slow)
 	s.Faults.End(breaking)
-	s.Links.Connect(a, c)
-	leader := s.Leaders.Serve(a, c)
+	leader := s.Leaders.Gather(a, c)
 	s.Snapshots.ConfirmSnapshot(catchUp)
 	s.Confirm(moves.Hidden("only a trace would show that a transfer began while the leader replaced its snapshot"))
 	s.Clients.Read(leader)
@@ -244,8 +238,7 @@ func snapshotIsDurable(s *moves.Player) {
 	catchUpBySnapshot(s, a, c, backlog)
 	s.Links.IsolateAll()
 	restartAll(s, moves.PowerLoss, a, b, c)
-	s.Leaders.Elect(c, b)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, b)
 }
 
 // crashDuringSnapshot tests that a node recovers from a crash during a snapshot. C is about to receive a snapshot when
@@ -274,8 +267,7 @@ func crashDuringSnapshot(s *moves.Player) {
 	s.Faults.End(down)
 	s.Leaders.Serve(b, c)
 	s.Snapshots.ConfirmSnapshot(catchUp)
-	s.Leaders.Elect(c, a)
-	s.Clients.Read(c)
+	s.Leaders.ElectAndRead(c, a)
 }
 
 // snapshotHasMembers tests that a snapshot brings the current members. C learns of two new voters only from a snapshot.
@@ -302,8 +294,7 @@ func snapshotHasMembers(s *moves.Player) {
 
 	// Let C catch up.
 	s.Faults.End(down)
-	s.Links.Connect(a, b, c)
-	s.Leaders.Serve(a, b, c)
+	s.Leaders.Gather(a, b, c)
 	s.Snapshots.ConfirmSnapshot(catchUp)
 
 	// B and C are two of five voters, so they must elect no leader.
