@@ -193,7 +193,7 @@ func (p *problem) replay() []violation {
 		t := v / p.width
 		if v == p.start(t) {
 			for i, read := range p.Txns[t].Reads {
-				if other, wrong := p.culprit(t, read, p.registers[read.Key].replayed); wrong {
+				if other, wrong := p.culprit(read, p.registers[read.Key].replayed); wrong {
 					violated = append(violated, violation{txn: t, read: int32(i), other: other})
 				}
 			}
@@ -220,7 +220,7 @@ func (p *problem) replay() []violation {
 // culprit reports whether a read is wrong after some versions of its key, and returns a writer that is in the way. That
 // is the first one that probably followed the version that was read, because a read that moves before it has passed all
 // later ones as well.
-func (p *problem) culprit(t int32, read Access, versions []version) (other int32, wrong bool) {
+func (p *problem) culprit(read Access, versions []version) (other int32, wrong bool) {
 	n := len(versions)
 	initial := read.accepts(version{isNil: true})
 	if n == 0 || read.accepts(versions[n-1]) {

@@ -16,19 +16,17 @@ import (
 
 // Availability measures outages, and the recovery time after each fault. It is never invalid, since a cluster without a
 // majority may refuse to serve. It is unknown where no operation succeeded.
-type Availability struct {
-	// Bound is the longest time without a success that is no outage, where 0 means 500 ms.
-	Bound time.Duration
-}
+type Availability struct{}
 
+// usualSilence is the longest time without a success that is no outage.
 const usualSilence = 500 * time.Millisecond
 
 // Name is "availability".
 func (*Availability) Name() string { return "availability" }
 
 // Check measures the clients' operations without the final reads.
-func (a *Availability) Check(_ context.Context, run *checkers.Run) checkers.Result {
-	e := &checkers.AvailabilityEvidence{Bound: cmp.Or(a.Bound, usualSilence), Nodes: make(map[string]float64)}
+func (*Availability) Check(_ context.Context, run *checkers.Run) checkers.Result {
+	e := &checkers.AvailabilityEvidence{Bound: usualSilence, Nodes: make(map[string]float64)}
 	all := slices.DeleteFunc(histories.Operations(run.History), func(op histories.Operation) bool { return op.Final })
 	byNode := make(map[string][]histories.Operation)
 	succeeded := false

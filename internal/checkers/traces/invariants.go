@@ -113,7 +113,7 @@ func (c *Invariants) check(ctx context.Context, run *checkers.Run) checkers.Resu
 	return judgeInvariants(withoutGaps(ctx, run, pass), ctx)
 }
 
-// withoutDetectableBreaches returns a run in which damage that checksums must detect does not allow a node to restart
+// withoutDetectableDamage returns a run in which damage that checksums must detect does not allow a node to restart
 // with less data. The former simulator of the reference node has judged its stored runs in that way.
 // Real runs keep the allowance, because the size of the last write before a kill is only estimated.
 func withoutDetectableDamage(run *checkers.Run) *checkers.Run {

@@ -152,7 +152,7 @@ func (r *Run) lastStatuses(nodes []string, at time.Duration) statement.Statement
 	reports := r.Timeline.ReportsUntil(at)
 	for _, name := range nodes {
 		n := reports[name]
-		role := r.Timeline.RoleOf(name, n.Status, at) + histories.InTerm(" in term %d", n.Seen.Term)
+		role := r.Timeline.RoleOf(n.Status) + histories.InTerm(" in term %d", n.Seen.Term)
 		switch {
 		case !n.Up:
 			role = "without an answer"

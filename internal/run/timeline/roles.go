@@ -143,7 +143,7 @@ func (t *Timeline) StatusAt(node string, at time.Duration) histories.Status {
 
 // RoleOf returns the role in a status. Most systems only report whether a node leads, so their candidates appear as
 // followers. Such a node is called "leaderless" if it names no leader, although the followers of its system do.
-func (t *Timeline) RoleOf(_ string, status histories.Status, _ time.Duration) string {
+func (t *Timeline) RoleOf(status histories.Status) string {
 	switch {
 	case status.Role != "follower" || status.Leader != "":
 		return status.Role

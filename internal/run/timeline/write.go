@@ -358,7 +358,6 @@ type Tail struct {
 	Node   string
 	Term   uint64
 	At     time.Duration
-	Writes int
 	Record statement.Record // of the first write
 }
 
@@ -375,12 +374,8 @@ func (t *Timeline) TailOf(node string, before time.Duration) (Tail, bool) {
 		return Tail{}, false
 	}
 	first := slices.MinFunc(writes, func(a, b histories.Operation) int { return cmp.Compare(a.Call, b.Call) })
-	tail := Tail{Node: node, At: first.Call, Record: statement.Request(first)}
-	tail.Term = t.StatusAt(node, tail.At).Term
-	tail.Writes = len(lists.Filter(writes, func(op histories.Operation) bool {
-		return t.StatusAt(node, op.Call).Term == tail.Term
-	}))
-	return tail, true
+	term := t.StatusAt(node, first.Call).Term
+	return Tail{Node: node, Term: term, At: first.Call, Record: statement.Request(first)}, true
 }
 
 // Unreplicated returns those of some nodes that stored none of the writes which another of them stored in a period. It
