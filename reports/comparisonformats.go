@@ -43,9 +43,7 @@ func (f *footnotes) mark(note string) string {
 	if note == "" {
 		return ""
 	}
-	if !slices.Contains(*f, note) {
-		*f = append(*f, note)
-	}
+	*f = lists.AppendNew(*f, note)
 	return fmt.Sprintf(" [%d]", slices.Index(*f, note)+1)
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // diagram shows a few operations over time: a lane for each process, a bar from call to return, and arrows from earlier
@@ -157,9 +158,7 @@ func arrowTo(class, title string, x1, y1, mx, my, x2, y2 px) outline {
 func processesOf(core []histories.Operation) []int {
 	var processes []int
 	for _, op := range core {
-		if !slices.Contains(processes, op.Process) {
-			processes = append(processes, op.Process)
-		}
+		processes = lists.AppendNew(processes, op.Process)
 	}
 	return processes
 }

@@ -136,9 +136,7 @@ func (s *stay) silencedBy(faults []faultView, effects histories.FaultEffects) {
 		case effect.Process == histories.ProcessPaused:
 			state = pictures.Paused
 		}
-		if !slices.Contains(names[state], f.Name) {
-			names[state] = append(names[state], f.Name)
-		}
+		names[state] = lists.AppendNew(names[state], f.Name)
 	}
 	switch {
 	case len(names[pictures.Down]) > 0:

@@ -31,9 +31,7 @@ func drawSequence(nodes []string, events []happening) *sequence {
 		return slices.ContainsFunc(events, func(h happening) bool { return h.Node == node })
 	})
 	for _, h := range events {
-		if !slices.Contains(lanes, h.Node) {
-			lanes = append(lanes, h.Node)
-		}
+		lanes = lists.AppendNew(lanes, h.Node)
 	}
 	wide := min(maxLane, max(minLane, px(halfWindow-sequenceLeft)/px(len(lanes))))
 	s := &sequence{Width: sequenceLeft + wide*px(len(lanes))}

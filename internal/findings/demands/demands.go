@@ -6,7 +6,11 @@
 // declarations. A key that the catalog lacks makes the run unknown.
 package demands
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
+)
 
 // Demand is one kind of thing that a correct cluster must do. Declare it with a literal of constants, and then run
 //
@@ -92,9 +96,7 @@ func ByKey(key string) (Demand, bool) {
 func Checkers() []string {
 	names := []string{OneCluster, Writes, Membership, Progress}
 	for _, d := range catalog {
-		if !slices.Contains(names, d.Checker) {
-			names = append(names, d.Checker)
-		}
+		names = lists.AppendNew(names, d.Checker)
 	}
 	return names
 }

@@ -117,9 +117,7 @@ func (f Failure) isOffTopic() bool {
 func CircumstancesAt(history []histories.Event, at time.Duration) (all []string) {
 	for i := 0; i < len(history) && history[i].Time <= at; i++ {
 		for _, name := range circumstancesOf(&history[i]) {
-			if !slices.Contains(all, name) {
-				all = append(all, name)
-			}
+			all = lists.AppendNew(all, name)
 		}
 	}
 	return all
