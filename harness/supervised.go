@@ -303,6 +303,7 @@ func (p *resolvedPlan) supervisedJob(task supervisedTask, complete nemesis.Sched
 		Files: make(map[string][]byte), Mounts: map[string]string{checkerName: executable}, Links: make(map[string]string),
 		Env: supervisedEnvironment(), Hosts: filepath.Join(job.Root, hostsName),
 	}
+	task.ServesFUSE = j.ServesFUSE
 	task.SecretFiles = secrets.Files()
 	known, later := splitFuture(complete)
 	var errs [5]error

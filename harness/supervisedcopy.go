@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -51,6 +52,7 @@ type supervisedTask struct {
 	// OnlyStarts removes the cluster as soon as it serves.
 	OnlyStarts    bool
 	DelaysThreads bool
+	ServesFUSE    bool // see [job.Job]
 	Failovers     []string
 	SecretFiles   map[string]string // see [secrets.Files]
 }
@@ -82,6 +84,9 @@ func performSupervisedTask() error {
 	if err := rundir.ReadJSON(filepath.Join(job.Root, taskName), &task); err != nil {
 		return err
 	}
+	// An agent needs no guardian here, because all its changes end with the supervisor.
+	sharedagent.From(ctx).PrefersThisProcess = !task.ServesFUSE
+	log.SetOutput(io.Discard) // the messages of that agent would be mixed with the result
 	secrets.UseFiles(task.SecretFiles)
 	given, err := plans.Load(filepath.Join(job.Root, planName))
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +29,10 @@ import (
 
 // Agent starts its process for the first session. Its methods may be called concurrently.
 type Agent struct {
+	// PrefersThisProcess lets the sessions run without a process of the agent, unless the nodes would then inherit a
+	// secret. See [agent.ServeInProcess] for what they lack. It must be set before the first session.
+	PrefersThisProcess bool
+
 	mu      sync.Mutex
 	current map[string]*process // by their arguments
 	exits   sync.WaitGroup      // of all processes so far
@@ -56,6 +61,9 @@ func From(ctx context.Context) *Agent {
 
 // Attach begins a session in the agent with some further arguments. Closing it waits until the agent has healed.
 func (a *Agent) Attach(args ...string) (io.ReadWriteCloser, error) {
+	if a.PrefersThisProcess && len(args) == 0 && slices.Equal(mask.Inheritable(), os.Environ()) {
+		return agent.ServeInProcess(), nil
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	name := strings.Join(args, " ")

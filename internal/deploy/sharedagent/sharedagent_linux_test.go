@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
@@ -195,4 +197,26 @@ func kill(t *testing.T, pid int) {
 		t.Fatal(err)
 	}
 	proctest.Eventually(t, "the process has ended", func() bool { return !runs(pid) })
+}
+
+func TestASessionRunsInThisProcessOnlyIfItsNodesInheritNoSecret(t *testing.T) {
+	inheritable := mask.Inheritable()
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); !slices.Contains(inheritable, entry) {
+			t.Setenv(name, "") // which restores it after the test
+			_ = os.Unsetenv(name)
+		}
+	}
+	a := newAgent(t)
+	a.PrefersThisProcess = true
+	own := newNode(t, a, "ready")
+	own.close()
+	if _, err := procstat.Read(own.pid); own.worker != os.Getpid() || err == nil {
+		t.Errorf("the agent is pid %d, want %d, and its node has the state %v, want none", own.worker, os.Getpid(), err)
+	}
+
+	t.Setenv(mask.NotifyVariable, "hidden")
+	if other := newNode(t, a, "=$"+mask.NotifyVariable); other.worker == os.Getpid() || other.read("log") != "=" {
+		t.Errorf("the node of the agent with pid %d has logged %q", other.worker, other.read("log"))
+	}
 }

@@ -59,6 +59,27 @@ func Serve(ctx context.Context, in io.Reader, out, notes io.Writer) error {
 	return err
 }
 
+// ServeInProcess runs a session in this process, which saves the start of an agent and of its guardian. Nothing heals
+// its faults if this process is killed, and it cannot cover a disk. Closing the session waits until it has healed.
+func ServeInProcess() io.ReadWriteCloser {
+	in, requests := io.Pipe()
+	replies, out := io.Pipe()
+	go func() { _ = Serve(context.Background(), in, out, nil) }() // the reply to a Bye has the error
+	return pipes{replies, requests}
+}
+
+// pipes is the controller's end of a session in its own process.
+type pipes struct {
+	io.Reader
+	io.WriteCloser
+}
+
+func (p pipes) Close() error {
+	_ = p.WriteCloser.Close() // it cannot fail
+	_, err := io.Copy(io.Discard, p.Reader)
+	return err
+}
+
 func newAgent(journal *journal, spares *tree.Spares) *agent {
 	a := &agent{
 		journal: journal, parent: os.Getppid(), spares: spares,
