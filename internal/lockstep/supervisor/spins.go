@@ -208,6 +208,7 @@ func (w *walk) findSpin(steps int) bool {
 		return false
 	}
 	w.s.spins.lastLength[w.t.process.file] = len(found)
+	w.s.interruptWaitsEvery(promptWakePeriod)
 	return w.setBreakpoint(slices.Concat(found[end:], found[:end]))
 }
 

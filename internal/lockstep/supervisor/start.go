@@ -76,7 +76,15 @@ func (s *supervisor) prepareTracer() error {
 	_ = unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0) // the kernel's work on huge pages makes threads sleep
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	changeSignal(unix.SIGCHLD, func(a *signalAction) { *a = signalAction{} }) // Go's handler would run at every stop
-	return interruptWaitsEvery(time.Millisecond)
+	if err := s.createWakeTimer(); err != nil {
+		return err
+	}
+	if s.job.ServesFUSE {
+		s.interruptWaitsEvery(promptWakePeriod)
+	} else {
+		s.interruptWaitsEvery(firstLook / 2)
+	}
+	return nil
 }
 
 // useBatchPolicy gives this thread the policy SCHED_BATCH, with which a thread that is woken does not preempt the one
@@ -100,23 +108,27 @@ func changeSignal(signal unix.Signal, change func(*signalAction)) {
 // wakeSignal ends a wait of the tracer. Go's runtime expects this signal at any time.
 const wakeSignal = unix.SIGURG
 
-// interruptWaitsEvery lets a timer interrupt this thread, so that it can look after a thread that does not stop.
-func interruptWaitsEvery(period time.Duration) error {
+// promptWakePeriod is for runs in which threads block or spin. Any other run would only pay for these signals.
+const promptWakePeriod = time.Millisecond
+
+// createWakeTimer creates a timer that interrupts this thread, so that it can look after a thread that does not stop.
+func (s *supervisor) createWakeTimer() error {
 	const restartsCalls = 0x10000000 // SA_RESTART
 	changeSignal(wakeSignal, func(a *signalAction) { a.flags &^= restartsCalls })
 	event := signalEvent{signal: int32(wakeSignal), notify: notifyThread, thread: int32(unix.Gettid())}
-	var id int32
 	_, _, errno := unix.RawSyscall(unix.SYS_TIMER_CREATE, unix.CLOCK_MONOTONIC, uintptr(unsafe.Pointer(&event)),
-		uintptr(unsafe.Pointer(&id)))
-	if errno == 0 {
-		every := unix.NsecToTimespec(int64(period))
-		setting := unix.ItimerSpec{Interval: every, Value: every}
-		_, _, errno = unix.RawSyscall6(unix.SYS_TIMER_SETTIME, uintptr(id), 0, uintptr(unsafe.Pointer(&setting)), 0, 0, 0)
-	}
+		uintptr(unsafe.Pointer(&s.wakeTimer)))
 	if errno != 0 {
 		return fmt.Errorf("start a timer: %w", errno)
 	}
 	return nil
+}
+
+// interruptWaitsEvery sets the period of that timer, which cannot fail.
+func (s *supervisor) interruptWaitsEvery(period time.Duration) {
+	every := unix.NsecToTimespec(int64(period))
+	setting := unix.ItimerSpec{Interval: every, Value: every}
+	_, _, _ = unix.RawSyscall6(unix.SYS_TIMER_SETTIME, uintptr(s.wakeTimer), 0, uintptr(unsafe.Pointer(&setting)), 0, 0, 0)
 }
 
 // startRoot starts the first process of a new namespace, in which process IDs are the same in every run.

@@ -51,6 +51,7 @@ type supervisor struct {
 	pageOwner     *thread // see [supervisor.chargeReadings]
 	programs      map[fileID]patch.Program
 	isInterrupted *atomic.Bool
+	wakeTimer     int32 // see [supervisor.createWakeTimer]
 
 	now int64
 	// skipped is the time for which all threads have waited since the job was last told of progress.
