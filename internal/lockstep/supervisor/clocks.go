@@ -322,14 +322,25 @@ func (p *process) monitor() *thread {
 	return p.threads[1]
 }
 
-const longestMonitorSleep = int64(10 * time.Millisecond)
+const (
+	longestMonitorSleep = int64(10 * time.Millisecond)
+	// rootMonitorSleep applies to the first process, which waits only in calls that hurry its monitor.
+	rootMonitorSleep = int64(100 * time.Millisecond)
+)
+
+func (p *process) idleMonitorSleep() int64 {
+	if p.creator == nil {
+		return rootMonitorSleep
+	}
+	return longestMonitorSleep
+}
 
 func (p *process) monitorSleep(requested int64) int64 {
 	switch {
 	case requested > longestMonitorSleep: // a library in C has started this thread before the runtime could
 		return min(requested, never/2)
 	case p.promptMonitorSleeps == 0:
-		return longestMonitorSleep
+		return p.idleMonitorSleep()
 	}
 	p.promptMonitorSleeps--
 	return shortestSleep
@@ -343,7 +354,7 @@ func (s *supervisor) hurryMonitor(p *process) {
 	}
 	p.promptMonitorSleeps = 2 // it must see the same call twice
 	isSleeping := monitor.hasWaited && monitor.Call() == unix.SYS_NANOSLEEP && monitor.deadline.clock == machineClock
-	if isSleeping && monitor.deadline.at <= s.now+longestMonitorSleep {
+	if isSleeping && monitor.deadline.at <= s.now+p.idleMonitorSleep() {
 		p.promptMonitorSleeps--
 		monitor.deadline.at = min(monitor.deadline.at, s.now+shortestSleep)
 		monitor.wakeAt = min(monitor.wakeAt, monitor.deadline.at)

@@ -86,9 +86,9 @@ func (l *hostLog) unread() int64 {
 	return int64(count)
 }
 
-// noticeLogWrite is called before the handler of a call first sees it.
+// noticeLogWrite is called once for each write to a pipe, before that begins.
 func (s *supervisor) noticeLogWrite(t *thread) {
-	if len(s.logs) == 0 || t.process.file == s.root.file || t.Call() != unix.SYS_WRITE && t.Call() != unix.SYS_WRITEV {
+	if len(s.logs) == 0 || t.process.file == s.root.file {
 		return
 	}
 	name := t.process.nameOf(t.Arg(0))

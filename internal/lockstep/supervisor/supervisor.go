@@ -217,9 +217,6 @@ func (s *supervisor) run(t *thread) {
 	t.wakeAt = 0
 	t.updateSignalFiles()
 	isInCall := t.handler != nil
-	if isInCall && !t.hasWaited {
-		s.noticeLogWrite(t)
-	}
 	if isInCall && !t.handler(s, t) {
 		return
 	}

@@ -226,8 +226,11 @@ func (s *supervisor) write(t *thread) bool {
 		}
 		return true
 	}
-	if kindOf(status) == unix.S_IFSOCK {
+	switch kindOf(status) {
+	case unix.S_IFSOCK:
 		s.countMessage(t.process)
+	case unix.S_IFIFO:
+		s.noticeLogWrite(t)
 	}
 	if t.flagsArgument() != 0 && (t.Call() != unix.SYS_SENDTO || t.hasDestination()) {
 		s.network.prepareDatagram(s.processes, t.own())

@@ -18,6 +18,7 @@ type handler func(*supervisor, *thread) bool
 
 // trap names system calls that stop a thread. All others run unobserved, because they neither wait nor reveal anything.
 type trap struct {
+	// handler is nil for calls that the filter itself fails with ENOSYS.
 	handler handler
 	calls   []uint32
 	// conditions limit the trap to calls with certain arguments. All of them must hold.
@@ -66,7 +67,7 @@ func traps(servesFUSE bool) []trap {
 		on(s.sendFile, unix.SYS_SENDFILE),
 		on(s.bind, unix.SYS_BIND),
 		on(s.connect, unix.SYS_CONNECT),
-		on(s.namePeer, unix.SYS_GETPEERNAME),
+		on(s.namePeer, unix.SYS_GETPEERNAME).unless(5, unix.BPF_JEQ, vdso.Unobserved),
 		on(s.listen, unix.SYS_LISTEN),
 		on(s.sleep, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP),
 		on(s.yield, unix.SYS_SCHED_YIELD),
@@ -106,7 +107,7 @@ func traps(servesFUSE bool) []trap {
 		on(s.useNotification, unix.SYS_IOCTL).when(1, unix.BPF_JEQ, unix.SECCOMP_IOCTL_NOTIF_RECV,
 			unix.SECCOMP_IOCTL_NOTIF_SEND),
 		// The C library tries these calls in every program, and does without them.
-		on(failWith(unix.ENOSYS), unix.SYS_RSEQ, unix.SYS_CLONE3),
+		{calls: []uint32{unix.SYS_RSEQ, unix.SYS_CLONE3}},
 	}
 	return slices.Concat(all, refusedCalls(), optionTraps(), fileTraps(servesFUSE))
 }
@@ -130,10 +131,6 @@ func refusedCalls() []trap {
 	}
 }
 
-func failWith(errno unix.Errno) handler {
-	return func(_ *supervisor, t *thread) bool { return t.fail(errno) }
-}
-
 func byCall(traps []trap) map[uint64][]trap {
 	found := make(map[uint64][]trap)
 	for _, t := range traps {
@@ -154,7 +151,7 @@ func (s *supervisor) handlerOf(t *thread) handler {
 			return trap.handler
 		}
 	}
-	return failWith(unix.ENOSYS)
+	return func(_ *supervisor, t *thread) bool { return t.fail(unix.ENOSYS) }
 }
 
 func (t *thread) violates(c condition) bool {
@@ -191,6 +188,9 @@ func filterOf(traps map[uint64][]trap) []unix.SockFilter {
 // filter returns instructions that stop a thread if the conditions hold, and otherwise continue after their end.
 func (t trap) filter() []unix.SockFilter {
 	rest := []unix.SockFilter{{Code: unix.BPF_RET, K: unix.SECCOMP_RET_TRACE}}
+	if t.handler == nil {
+		rest[0].K = unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)
+	}
 	for _, c := range t.conditions {
 		ifPassed, otherwise := 0, len(rest) // the jumps from the end of the tests
 		if c.isNegated {

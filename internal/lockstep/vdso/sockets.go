@@ -11,14 +11,15 @@ import (
 const (
 	// SystemCallAddress is the address of the code of [systemCallOfGo] in each process.
 	SystemCallAddress = Address + systemCallOffset
-	// Unobserved is the last argument of a call of recvfrom or sendto that needs no stop, because it cannot wait. The
-	// kernel ignores that argument if the call has no socket address.
+	// Unobserved is the sixth argument of a call that needs no stop. The kernel ignores that argument for getpeername,
+	// and for a call of recvfrom or sendto that has no socket address.
 	Unobserved = 0x43415053
 )
 
 // systemCallOfGo returns a replacement for the instructions with which Go makes a system call. It turns a read or a
 // write on a non-blocking socket into an [Unobserved] call. Capsize's own clients and proxies make more of these calls
-// than the nodes make of all calls together, and a seccomp filter cannot tell whether a descriptor blocks.
+// than the nodes make of all calls together, and a seccomp filter cannot tell whether a descriptor blocks. It
+// does the same for getpeername, from whose result Capsize's programs need not have the proxies removed.
 func systemCallOfGo() []byte {
 	transfer := slices.Concat(
 		withNumber(unix.SYS_RECVFROM, 0xb8),        // mov eax, SYS_RECVFROM
@@ -40,6 +41,9 @@ func systemCallOfGo() []byte {
 	return slices.Concat(
 		[]byte{0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa}, // mov r10, rsi; mov rdx, rdi
 		[]byte{0x48, 0x89, 0xce, 0x48, 0x89, 0xdf}, // mov rsi, rcx; mov rdi, rbx
+		[]byte{0x83, 0xf8, unix.SYS_GETPEERNAME},   // cmp eax, SYS_GETPEERNAME
+		[]byte{0x75, 6},                            // jne over the next
+		withNumber(Unobserved, 0x41, 0xb9),         // mov r9d, Unobserved
 		[]byte{0x48, 0x83, 0xf8, unix.SYS_WRITE},   // cmp rax, SYS_WRITE
 		[]byte{0x77, byte(len(readOrWrite))},       // ja to the last line
 		readOrWrite,
