@@ -43,12 +43,10 @@ func Read(contents []byte, targets Targets) Program {
 	if err != nil {
 		return Program{}
 	}
-	section := parsed.Section(".text")
-	size := uint64(len(contents))
-	if section == nil || section.Type != elf.SHT_PROGBITS || section.Offset > size || section.Size > size-section.Offset {
+	text := sectionOf(parsed, contents, ".text")
+	if text.bytes == nil {
 		return Program{}
 	}
-	text := code{contents[section.Offset:][:section.Size], section.Offset, section.Addr}
 	isGo := parsed.Section(".go.buildinfo") != nil
 	program := Program{IsGo: isGo, EntryOffset: parsed.Entry - text.address + text.offset}
 	if !program.IsGo || !targets.IsOwn {
@@ -58,15 +56,25 @@ func Read(contents []byte, targets Targets) Program {
 		program.Edits = append(program.Edits, cycleCounterOfGo(text, targets.Counter)...)
 		program.SystemCallEdits = systemCallOfGo(text, targets.SystemCall)
 	} else {
-		program.Edits = append(program.Edits, randomDeviceOfCxx(parsed, text)...)
+		program.Edits = append(program.Edits, randomDeviceOfCxx(parsed, contents, text)...)
 	}
 	return program
 }
 
-// code is the section with the instructions of a file, which has it at an offset and maps it to an address.
+// code is a section of a file, which has it at an offset and maps it to an address.
 type code struct {
 	bytes           []byte
 	offset, address uint64
+}
+
+// sectionOf returns a section without copying it. It has no bytes if the file lacks them.
+func sectionOf(file *elf.File, contents []byte, name string) code {
+	section := file.Section(name)
+	size := uint64(len(contents))
+	if section == nil || section.Type == elf.SHT_NOBITS || section.Offset > size || section.Size > size-section.Offset {
+		return code{}
+	}
+	return code{contents[section.Offset:][:section.Size], section.Offset, section.Addr}
 }
 
 // cycleCounterOfGo edits runtime.cputicks, with which Go before 1.22 seeds the order of select statements and maps.
@@ -102,12 +110,15 @@ func (c code) find(pattern []byte) (offset uint64, ok bool) {
 
 // randomDeviceOfCxx edits the constructor of std::random_device in libstdc++. It uses rdseed or rdrand if cpuid names
 // Intel or AMD as the vendor, and asks the kernel otherwise, so the edits change the names that it looks for.
-func randomDeviceOfCxx(file *elf.File, text code) (edits []Edit) {
+func randomDeviceOfCxx(file *elf.File, contents []byte, text code) (edits []Edit) {
 	const constructor = "_ZNSt13random_device7_M_init"
+	hasConstructor := func(names string) bool {
+		return bytes.Contains(sectionOf(file, contents, names).bytes, []byte(constructor))
+	}
 	var symbols []elf.Symbol
-	if hasText(file.Section(".dynstr"), constructor) {
+	if hasConstructor(".dynstr") {
 		symbols, _ = file.DynamicSymbols() // a broken table has no symbol to edit
-	} else if hasText(file.Section(".strtab"), constructor) {
+	} else if hasConstructor(".strtab") {
 		symbols, _ = file.Symbols()
 	}
 	for _, symbol := range symbols {
@@ -124,12 +135,4 @@ func randomDeviceOfCxx(file *elf.File, text code) (edits []Edit) {
 		}
 	}
 	return edits
-}
-
-func hasText(section *elf.Section, text string) bool {
-	if section == nil {
-		return false
-	}
-	data, _ := section.Data() // a broken section has no symbol to edit
-	return bytes.Contains(data, []byte(text))
 }
