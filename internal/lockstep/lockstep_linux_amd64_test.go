@@ -34,6 +34,7 @@ const roleVariable = "LOCKSTEP_TEST_ROLE"
 var roles = map[string]func(){
 	"http": raceForServer, "fuse": useSlowFileSystem, "caller": superviseTrue, "sockets": useSockets,
 	"forbidden": superviseWithoutPtrace, "endless": superviseEndlessly, "refusals": askForRefusals,
+	"heap": growHeap,
 }
 
 // built has the programs that the tests compile.
@@ -286,6 +287,35 @@ func TestOnlyTheFirstProgramUsesNonBlockingSocketsWithoutStops(t *testing.T) {
 	j.Argv = []string{"/bin/sh", "-c", j.Argv[0] + "; exit $?"}
 	if other := run(t, j).Calls; own > 5000 || other < 10000 {
 		t.Errorf("as the first program it has stopped %d times, and as another one %d times", own, other)
+	}
+}
+
+// growHeap makes as many parts of a reserved range usable as its argument says, like the runtime of Go or Java.
+func growHeap() {
+	const part, private = 4 << 20, unix.MAP_PRIVATE | unix.MAP_ANONYMOUS
+	reserved, err := unix.MmapPtr(-1, 0, nil, 9*part, unix.PROT_NONE, private)
+	if err != nil {
+		panic(err)
+	}
+	for i := range int(os.Args[1][0] - '0') {
+		wanted := unsafe.Add(reserved, i*part)
+		got, err := unix.MmapPtr(-1, 0, wanted, part, unix.PROT_READ|unix.PROT_WRITE, private|unix.MAP_FIXED)
+		if got != wanted {
+			panic(err)
+		}
+		*(*byte)(got) = 1
+	}
+	fmt.Println(time.Now().UnixNano())
+}
+
+func TestTheGrowthOfAHeapDoesNotChangeARun(t *testing.T) {
+	grow := func(parts string) job.Result {
+		j := role(t, "heap")
+		j.Argv = append(j.Argv, parts)
+		return run(t, j)
+	}
+	if small, large := grow("0"), grow("9"); small != large {
+		t.Errorf("the runs differ:\n%+v\n%+v", small, large)
 	}
 }
 

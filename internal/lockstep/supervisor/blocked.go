@@ -19,6 +19,7 @@ import (
 // as long as the server likes, so a slow or stalled disk holds up only the threads that use it.
 
 // await waits until a running thread stops or ends. It reports false if the thread has blocked, or the run has ended.
+// It loads the registers of a thread that has stopped at a trap.
 func (s *supervisor) await(t *thread) (status unix.WaitStatus, hasStopped bool) {
 	var watch watch
 	// Only a signal ends a blocking wait. One comes with each request of FUSE, and from the timer.
@@ -29,6 +30,9 @@ func (s *supervisor) await(t *thread) (status unix.WaitStatus, hasStopped bool) 
 			options = unix.WNOHANG
 		}
 		id, status, errno := tracee.Wait(t.ID, options)
+		if tracee.Event(status) == unix.PTRACE_EVENT_SECCOMP {
+			t.LoadRegs()
+		}
 		if id != 0 {
 			return status, true
 		}

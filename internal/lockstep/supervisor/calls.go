@@ -47,11 +47,7 @@ func (s *supervisor) substitute(t *thread, number uint64, arguments ...uint64) b
 // its own call afterwards, so the handler may perform further calls, and must set the result.
 func (s *supervisor) perform(t *thread, number uint64, arguments ...uint64) (result int64, hasStopped bool) {
 	if t.isAtEnd {
-		result, err := t.CallAgain(number, arguments...)
-		if err != nil {
-			s.giveUp(fmt.Errorf("make a system call in %s: %w", t.process.name, err))
-		}
-		return result, err == nil
+		return s.performAgain(t, number, arguments...)
 	}
 	kept := t.call
 	t.call = call{}
@@ -64,6 +60,15 @@ func (s *supervisor) perform(t *thread, number uint64, arguments ...uint64) (res
 	t.call = kept
 	t.isAtEnd = true
 	return t.Result(), true
+}
+
+// performAgain is like perform for a thread that has stopped at the end of a call.
+func (s *supervisor) performAgain(t *thread, number uint64, arguments ...uint64) (result int64, hasStopped bool) {
+	result, err := t.CallAgain(number, arguments...)
+	if err != nil {
+		s.giveUp(fmt.Errorf("make a system call in %s: %w", t.process.name, err))
+	}
+	return result, err == nil
 }
 
 // repeatAt makes a thread repeat its last call, which would have blocked, when it wakes.

@@ -47,7 +47,7 @@ func fileTraps(servesFUSE bool) []trap {
 		on(changeEntries(ofStatus, at(0), at(2)), unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2, unix.SYS_LINKAT),
 	}
 	if !servesFUSE {
-		return timed
+		return append(timed, heapTrap)
 	}
 	return append(timed,
 		on(useDescriptors(0), unix.SYS_CLOSE, unix.SYS_FSTATFS, unix.SYS_LSEEK, unix.SYS_PREAD64, unix.SYS_PREADV,

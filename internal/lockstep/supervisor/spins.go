@@ -97,6 +97,10 @@ func (s *supervisor) proceed(t *thread) (status unix.WaitStatus, hasStopped bool
 			}
 		case hasStopped && t.spin != nil && t.AtBreakpoint(status):
 			isSpinning = t.passBreakpoint()
+		case hasStopped && t.isGrowingHeap(status):
+			if !s.growHeap(t) {
+				return 0, false
+			}
 		default:
 			return status, hasStopped
 		}
@@ -151,7 +155,6 @@ func (s *supervisor) takeInterrupt(t *thread, status unix.WaitStatus, hasStopped
 	case !hasStopped:
 		t.owesStop = true
 	case tracee.Event(status) == unix.PTRACE_EVENT_SECCOMP:
-		t.LoadRegs()
 		t.Postpone()
 		t.resume(unix.PTRACE_CONT)
 		status, hasStopped = s.await(t)

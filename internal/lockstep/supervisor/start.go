@@ -73,13 +73,13 @@ func (s *supervisor) prepareTracer() error {
 	// The following only save time.
 	useBatchPolicy()
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, 1, 0, 0, 0)
-	_ = unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0) // the kernel's work on huge pages makes threads sleep
 	_ = unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{})
 	changeSignal(unix.SIGCHLD, func(a *signalAction) { *a = signalAction{} }) // Go's handler would run at every stop
 	if err := s.createWakeTimer(); err != nil {
 		return err
 	}
 	if s.job.ServesFUSE {
+		_ = unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0) // a sleep for the kernel's work on huge pages looks like a block
 		s.interruptWaitsEvery(promptWakePeriod)
 	} else {
 		s.interruptWaitsEvery(firstLook / 2)

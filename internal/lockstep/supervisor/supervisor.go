@@ -265,7 +265,6 @@ func (s *supervisor) handleStop(t *thread, status unix.WaitStatus) {
 	event := tracee.Event(status)
 	switch {
 	case event == unix.PTRACE_EVENT_SECCOMP:
-		t.LoadRegs()
 		t.countLookup()
 	case !tracee.AtCallBorder(status):
 		t.lookups = 0
