@@ -55,9 +55,8 @@ var fixed = map[string]string{
 // Text returns the text of a file below /proc, and reports false if the real one can be used.
 func (m Machine) Text(name string, real io.Reader) (text string, isRewritten bool) {
 	read := func() string {
-		buffer := make([]byte, 32<<10)
-		n, _ := real.Read(buffer) // the file of a process that has ended is empty
-		return string(buffer[:n])
+		text, _ := io.ReadAll(io.LimitReader(real, 32<<10)) // the file of a process that has ended is empty
+		return string(text)
 	}
 	switch base := path.Base(name); {
 	case name == "/proc/stat":
