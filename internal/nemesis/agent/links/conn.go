@@ -56,8 +56,7 @@ func (l *link) carry(client *net.TCPConn) {
 		c.reset()
 		return
 	}
-	dialer := net.Dialer{Timeout: dialLimit}
-	target, err := dialer.DialContext(p.ctx, "tcp", l.Target)
+	target, err := l.dial(dialLimit)
 	if err != nil {
 		l.suspect()
 		c.await(1, l.reverse) // the refusal comes from the target

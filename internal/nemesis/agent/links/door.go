@@ -63,8 +63,7 @@ func (l *link) suspect() {
 
 // answers reports whether the target takes connections. One that is merely slow does.
 func (l *link) answers() bool {
-	dialer := net.Dialer{Timeout: doorLimit}
-	c, err := dialer.DialContext(l.proxy.ctx, "tcp", l.Target)
+	c, err := l.dial(doorLimit)
 	if err == nil {
 		_ = c.Close() // nothing was sent
 	}
@@ -84,7 +83,7 @@ func (l *link) setDoor(open bool) (done bool) {
 		l.tcp = nil
 		return true
 	}
-	listener, err := net.Listen("tcp", l.udp.LocalAddr().String())
+	listener, err := listenConfig.Listen(l.proxy.ctx, "tcp", l.udp.LocalAddr().String())
 	if err != nil {
 		return false
 	}

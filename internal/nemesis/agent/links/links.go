@@ -100,7 +100,7 @@ func Listen(served []clusters.Link, seed uint64, datagram func(from string, payl
 }
 
 func (p *Proxy) open(served clusters.Link) (*link, error) {
-	tcp, err := net.Listen("tcp", served.Listen)
+	tcp, err := listenConfig.Listen(p.ctx, "tcp", served.Listen)
 	if err != nil {
 		return nil, err
 	}
@@ -233,6 +233,17 @@ type link struct {
 
 	mu  sync.Mutex       // guards tcp
 	tcp *net.TCPListener // nil while the link refuses connections
+}
+
+// Both ends of each connection are on this machine, so keepalive probes would only cost four system calls to set up.
+const noKeepAlive = -1
+
+var listenConfig = net.ListenConfig{KeepAlive: noKeepAlive}
+
+// dial connects to the target of the link.
+func (l *link) dial(timeout time.Duration) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: timeout, KeepAlive: noKeepAlive}
+	return dialer.DialContext(l.proxy.ctx, "tcp", l.Target)
 }
 
 // accept takes connections until the listener is closed.
