@@ -63,7 +63,8 @@ type supervisor struct {
 
 // process is a process by name, with all its restarts.
 type process struct {
-	turn chan struct{} // a lock with a context: it has a token during an operation
+	turn   chan struct{} // a lock with a context: it has a token during an operation
+	spares tree.Spares   // see [supervisor.sparesFor]
 
 	mu      sync.Mutex // guards the rest
 	spec    clusters.Process
@@ -109,7 +110,7 @@ func (s *supervisor) start(ctx context.Context, spec clusters.Process) (*tree.Pr
 	if err := writeFiles(spec, before); err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
-	l, err := s.launch(spec)
+	l, err := s.launch(spec, s.sparesFor(p))
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
@@ -142,13 +143,12 @@ func (s *supervisor) find(name string, create bool) (*process, error) {
 	return p, nil
 }
 
-func (s *supervisor) launch(spec clusters.Process) (*life, error) {
-	spares := s.sparesForNext()
+func (s *supervisor) launch(spec clusters.Process, spares *tree.Spares) (*life, error) {
 	program, logFrom, err := startProgram(spec, s.leash, spares)
 	if err != nil {
 		return nil, err
 	}
-	if spares != nil {
+	if spares != nil && spares == s.spares {
 		s.mu.Lock()
 		s.borrowed = append(s.borrowed, program)
 		s.mu.Unlock()
@@ -163,14 +163,27 @@ func (s *supervisor) launch(spec clusters.Process) (*life, error) {
 	return &life{Program: program, logFrom: logFrom, ended: make(chan struct{})}, nil
 }
 
-// sparesForNext returns the spares for the next start; nil if the session holds too many keepers already.
-func (s *supervisor) sparesForNext() *tree.Spares {
+// sparesFor returns the spares for the next start of a process; nil if the session holds too many keepers already.
+//
+// In virtual time a process keeps its keeper through its restarts, because no limit puts that into a cgroup there.
+func (s *supervisor) sparesFor(p *process) *tree.Spares {
+	if guest.IsSupervised() {
+		return p.reclaimKeeper()
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.borrowed) >= maxBorrowed {
 		return nil
 	}
 	return s.spares
+}
+
+// reclaimKeeper returns the process's own spares, with the keeper of its last life if that is over.
+func (p *process) reclaimKeeper() *tree.Spares {
+	if last := p.current(); last != nil {
+		p.spares.Reclaim(last.Program)
+	}
+	return &p.spares
 }
 
 // returnKeepers lets other sessions use the keepers. Until the end of this one, its tools may still refer to them.
@@ -589,6 +602,9 @@ func (s *supervisor) healOne(ctx context.Context, name string, end bool) error {
 	switch {
 	case end:
 		s.journal.end(processKey(name))
+		if guest.IsSupervised() {
+			p.reclaimKeeper().Close() // without this wait, the processor time of the node would count for no parent
+		}
 	case ended:
 		log.Printf("healing: restart %s", name)
 		_, err = s.start(ctx, spec)
