@@ -181,8 +181,7 @@ func (s Schedule) RandomFaults() []string {
 // randomAbouts returns the faults that the random parts may choose, each once, in the order of the registry.
 func (s Schedule) randomAbouts() []About {
 	var abouts []About
-	for _, fault := range registry {
-		about := fault.About()
+	for _, about := range descriptions {
 		chosen := func(r RandomSteps) bool {
 			return slices.ContainsFunc(r.From, func(entry string) bool { return slices.Contains(FaultsIn(entry), about.Name) })
 		}
