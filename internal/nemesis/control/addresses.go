@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"net/netip"
-	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
@@ -28,18 +27,14 @@ func (c *Controller) followAddresses(ctx, lifetime context.Context) error {
 // shareAliases returns the present aliases, and sends them to the agents if they differ from the known ones. An address
 // that several hosts have, such as that of Docker's bridge, is no alias.
 func (c *Controller) shareAliases(ctx context.Context, known map[netip.Addr]string) (map[netip.Addr]string, error) {
-	var mu sync.Mutex
+	replies, err := CallAll(ctx, c, agent.Addresses{Aliases: known})
 	aliases, hosts := make(map[netip.Addr]string), make(map[netip.Addr]int)
-	err := c.everywhere(func(node string) error {
-		reply, err := Call(ctx, c, node, agent.Addresses{Aliases: known})
-		mu.Lock()
-		defer mu.Unlock()
+	for node, reply := range replies {
 		for _, address := range reply.Own {
 			aliases[address] = node
 			hosts[address]++
 		}
-		return err
-	})
+	}
 	maps.DeleteFunc(aliases, func(address netip.Addr, _ string) bool { return hosts[address] > 1 })
 	if err != nil || maps.Equal(aliases, known) {
 		return known, err
@@ -53,10 +48,8 @@ func (c *Controller) shareAliases(ctx context.Context, known map[netip.Addr]stri
 	if err != nil {
 		return known, err
 	}
-	return aliases, c.everywhere(func(node string) error {
-		_, err := Call(ctx, c, node, agent.Addresses{Aliases: aliases})
-		return err
-	})
+	_, err = CallAll(ctx, c, agent.Addresses{Aliases: aliases})
+	return aliases, err
 }
 
 // withoutNewAliasesOf returns a copy of the aliases that lacks those which a node has gained since the known ones.

@@ -310,15 +310,11 @@ func (c *Controller) Mechanism(node string) string { return c.agents[node].Load(
 
 // Survey returns the abilities of each node.
 func (c *Controller) Survey(ctx context.Context) (map[string][]faultspec.Ability, error) {
-	var mu sync.Mutex
+	replies, err := CallAll(ctx, c, agent.Survey{})
 	abilities := make(map[string][]faultspec.Ability)
-	err := c.everywhere(func(node string) error {
-		reply, err := Call(ctx, c, node, agent.Survey{})
-		mu.Lock()
-		defer mu.Unlock()
+	for node, reply := range replies {
 		abilities[node] = reply.Abilities
-		return err
-	})
+	}
 	return abilities, err
 }
 
@@ -363,15 +359,11 @@ func (c *Controller) Block(ctx context.Context, pairs []faultspec.Pair) (map[fau
 	c.blocking.Lock()
 	defer c.blocking.Unlock()
 	c.cut = pairs
-	var mu sync.Mutex
+	replies, err := CallAll(ctx, c, agent.Block{Pairs: pairs})
 	dropped := make(map[faultspec.Pair]uint64)
-	err := c.everywhere(func(node string) error {
-		reply, err := Call(ctx, c, node, agent.Block{Pairs: pairs})
-		mu.Lock()
-		defer mu.Unlock()
+	for _, reply := range replies {
 		add(dropped, reply.Dropped)
-		return err
-	})
+	}
 	return dropped, err
 }
 
@@ -389,15 +381,13 @@ func (c *Controller) Linked(ctx context.Context) (bool, error) {
 	if links == 0 {
 		return true, nil
 	}
-	var linked atomic.Bool
-	err := c.everywhere(func(node string) error {
-		reply, err := Call(ctx, c, node, agent.Linked{})
+	replies, err := CallAll(ctx, c, agent.Linked{})
+	for _, reply := range replies {
 		if slices.ContainsFunc(reply.From, func(from string) bool { return from != clusters.Client }) {
-			linked.Store(true)
+			return true, err
 		}
-		return err
-	})
-	return linked.Load(), err
+	}
+	return false, err
 }
 
 // Shape delays, drops or changes the packets of exactly these pairs, on all nodes in parallel. It returns what was
@@ -407,17 +397,13 @@ func (c *Controller) Shape(
 ) (map[faultspec.Pair]faultspec.Count, error) {
 	c.blocking.Lock()
 	defer c.blocking.Unlock()
-	var mu sync.Mutex
+	replies, err := CallAll(ctx, c, agent.Shape{Pairs: pairs})
 	counts := make(map[faultspec.Pair]faultspec.Count)
-	err := c.everywhere(func(node string) error {
-		reply, err := Call(ctx, c, node, agent.Shape{Pairs: pairs})
-		mu.Lock()
-		defer mu.Unlock()
+	for _, reply := range replies {
 		for _, one := range reply.Counts {
 			counts[one.Pair] = counts[one.Pair].Add(one.Count)
 		}
-		return err
-	})
+	}
 	return counts, err
 }
 
@@ -444,6 +430,22 @@ func (c *Controller) Close(ctx context.Context) error {
 // Call sends a request that is answered within [requestLimit].
 func Call[A any](ctx context.Context, c *Controller, node string, r agent.Request[A]) (A, error) {
 	return callWithin(ctx, c, node, r, requestLimit)
+}
+
+// CallAll is like [Call] for all nodes in parallel. It returns the answers of those nodes whose request has succeeded.
+func CallAll[A any](ctx context.Context, c *Controller, r agent.Request[A]) (map[string]A, error) {
+	var mu sync.Mutex
+	answers := make(map[string]A)
+	err := c.everywhere(func(node string) error {
+		answer, err := Call(ctx, c, node, r)
+		if err == nil {
+			mu.Lock()
+			defer mu.Unlock()
+			answers[node] = answer
+		}
+		return err
+	})
+	return answers, err
 }
 
 // callWithin sends a request, and waits for the answer for a limit, unless that is 0. While the node's agent is being

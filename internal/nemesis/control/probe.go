@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -158,15 +157,9 @@ func (c *Controller) cutFrom(node string) (receivers []string) {
 }
 
 func (p *probing) collect(ctx context.Context) error {
-	var mu sync.Mutex
-	dropped := make(map[faultspec.Pair]uint64)
-	err := p.everywhere(func(to string) error {
-		reply, err := Call(ctx, p.Controller, to, agent.Arrived{Nonce: p.nonce, TCP: p.tcp})
-		if err != nil {
-			return err
-		}
-		mu.Lock()
-		defer mu.Unlock()
+	replies, err := CallAll(ctx, p.Controller, agent.Arrived{Nonce: p.nonce, TCP: p.tcp})
+	p.found.Dropped = make(map[faultspec.Pair]uint64)
+	for to, reply := range replies {
 		for _, from := range reply.From {
 			p.found.Arrived[faultspec.Pair{From: from, To: to}] = true
 		}
@@ -178,10 +171,8 @@ func (p *probing) collect(ctx context.Context) error {
 				p.found.Arrived[faultspec.Pair{From: from, To: to}] = true
 			}
 		}
-		add(dropped, reply.Dropped)
-		return nil
-	})
-	p.found.Dropped = dropped
+		add(p.found.Dropped, reply.Dropped)
+	}
 	if p.clients != nil {
 		p.clients.collect(p.nonce, p.expected, &p.found)
 	}

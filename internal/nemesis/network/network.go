@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -23,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -78,13 +76,12 @@ func (n *Network) Restore(ctx context.Context, step int, pairs []faultspec.Pair)
 
 // Reset resets the connections of some pairs, and returns the evidence.
 func (n *Network) Reset(ctx context.Context, pairs []faultspec.Pair) (string, error) {
-	var connections atomic.Int64
-	err := each.Do(n.nodes, func(node string) error {
-		reply, err := control.Call(ctx, n.controller, node, agent.Reset{Pairs: pairs})
-		connections.Add(int64(reply.Connections))
-		return err
-	})
-	return fmt.Sprintf("connections that were reset: %d", connections.Load()), err
+	replies, err := control.CallAll(ctx, n.controller, agent.Reset{Pairs: pairs})
+	connections := 0
+	for _, reply := range replies {
+		connections += reply.Connections
+	}
+	return fmt.Sprintf("connections that were reset: %d", connections), err
 }
 
 // Flap opens the pairs of a step for a while, or cuts them again.
