@@ -12,17 +12,13 @@ import (
 	"time"
 
 	"github.com/google/nftables"
-	"github.com/mdlayher/netlink"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
 )
 
-const (
-	netlinkLimit   = 2 * time.Second
-	filterPriority = -300 // before connection tracking (-200), so that established connections are cut too
-)
+const filterPriority = -300 // before connection tracking (-200), so that established connections are cut too
 
 // filter is a barrier in the kernel: an nftables table that drops, on input, all packets from the addresses of cut
 // peers. Blackhole routes would be no real partition, since they make a local connect(2) fail at once, while a cut
@@ -51,10 +47,9 @@ type filter struct {
 	cut     []faultspec.Pair
 	carried map[faultspec.Pair]uint64 // what the cut has dropped before the sets were filled again
 
-	conn   *nftables.Conn
-	socket *netlink.Conn // conn's
-	made   bool          // the table exists
-	owned  bool          // the table ends with the socket
+	conn  *tables.Conn
+	made  bool // the table exists
+	owned bool // the table ends with the socket
 }
 
 // newFilter returns the barrier, or why it does not work on this host.
@@ -174,10 +169,8 @@ func (f *filter) move(node string, address netip.Addr) error {
 	}
 	f.peers[node] = address
 	for _, s := range setsOf(knocks) {
-		if elements := s.family.elements([]netip.Addr{address}); len(elements) > 0 {
-			if err := f.conn.SetAddElements(f.set(s), elements); err != nil {
-				return f.abandon(err)
-			}
+		if err := f.conn.AddAddresses(f.set(s), address); err != nil {
+			return f.abandon(err)
 		}
 	}
 	return f.flush()
@@ -246,11 +239,7 @@ func (f *filter) put(wanted drops) error {
 	for _, s := range dropSets {
 		set := f.set(s)
 		f.conn.FlushSet(set)
-		elements := s.family.elements(wanted[s.sort])
-		if len(elements) == 0 {
-			continue
-		}
-		if err := f.conn.SetAddElements(set, elements); err != nil {
+		if err := f.conn.AddAddresses(set, wanted[s.sort]...); err != nil {
 			return f.abandon(err)
 		}
 	}
@@ -263,7 +252,7 @@ func (f *filter) prepare() error {
 		return err
 	}
 	var err error
-	if f.owned, err = tables.Create(f.socket, f.table); err != nil {
+	if f.owned, err = f.conn.Create(f.table); err != nil {
 		return f.abandon(err)
 	}
 	f.made = true
@@ -274,18 +263,14 @@ func (f *filter) prepare() error {
 }
 
 // open makes sure that there is a socket, and gives it time for one operation.
-func (f *filter) open() error {
+func (f *filter) open() (err error) {
 	if f.conn == nil {
-		conn, err := nftables.New(nftables.AsLasting(), nftables.WithSockOptions(func(socket *netlink.Conn) error {
-			f.socket = socket
-			return nil
-		}))
-		if err != nil {
-			return fmt.Errorf("open netlink: %w", err)
-		}
-		f.conn = conn
+		f.conn, err = tables.Open()
 	}
-	return f.socket.SetDeadline(time.Now().Add(netlinkLimit))
+	if err != nil {
+		return err
+	}
+	return f.conn.RenewDeadline()
 }
 
 // flush sends all changes since the last flush, in one transaction.

@@ -10,6 +10,8 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
 )
 
 // The kinds of packets that the filter drops.
@@ -38,36 +40,11 @@ func (d drops) add(sort string, addresses ...netip.Addr) {
 	}
 }
 
-// addressFamily has the differences between IPv4 (RFC 791) and IPv6 (RFC 8200).
-type addressFamily struct {
-	ipv4        bool
-	suffix      string
-	protocol    byte
-	source      uint32 // offsets in the header
-	destination uint32
-	key         nftables.SetDatatype
-}
-
-var addressFamilies = []addressFamily{
-	{true, "4", unix.NFPROTO_IPV4, 12, 16, nftables.TypeIPAddr},
-	{false, "6", unix.NFPROTO_IPV6, 8, 24, nftables.TypeIP6Addr},
-}
-
-// elements returns the addresses of the family.
-func (f addressFamily) elements(addresses []netip.Addr) (elements []nftables.SetElement) {
-	for _, address := range addresses {
-		if address.Is4() == f.ipv4 {
-			elements = append(elements, nftables.SetElement{Key: address.AsSlice()})
-		}
-	}
-	return elements
-}
-
 // dropSet is a set of addresses of one family, each with a counter, and the rule for one kind of packets from or
 // to them.
 type dropSet struct {
 	sort   string
-	family addressFamily
+	family tables.Family
 }
 
 // dropSets are the sets that a cut fills, in the order of their rules.
@@ -75,7 +52,7 @@ var dropSets = setsOf(fromPeers, requests, answers, announced, strays)
 
 func setsOf(sorts ...string) (all []dropSet) {
 	for _, sort := range sorts {
-		for _, family := range addressFamilies {
+		for _, family := range tables.Families {
 			all = append(all, dropSet{sort, family})
 		}
 	}
@@ -83,7 +60,7 @@ func setsOf(sorts ...string) (all []dropSet) {
 }
 
 func (f *filter) set(s dropSet) *nftables.Set {
-	set := &nftables.Set{Table: f.table, Name: s.sort + s.family.suffix, KeyType: s.family.key, Counter: true}
+	set := &nftables.Set{Table: f.table, Name: s.sort + s.family.Suffix, KeyType: s.family.Key, Counter: true}
 	if !f.owned && s.sort != knocks {
 		set.HasTimeout, set.Timeout = true, f.expiry
 	}
@@ -102,11 +79,11 @@ const (
 // without a transport header passes the rules for client ports, but the first fragment does not, so the packet cannot
 // be reassembled.
 func (s dropSet) expressions(set, ports, transports *nftables.Set) []expr.Any {
-	address, port := s.family.source, uint32(destinationPort)
+	address, port := s.family.Source, uint32(destinationPort)
 	if s.sort == answers || s.sort == strays {
-		address, port = s.family.destination, sourcePort
+		address, port = s.family.Destination, sourcePort
 	}
-	all := ofFamily(s.family.protocol)
+	all := ofFamily(s.family.Protocol)
 	verdict := expr.VerdictDrop
 	switch s.sort {
 	case announced, knocks:
@@ -125,7 +102,7 @@ func (s dropSet) expressions(set, ports, transports *nftables.Set) []expr.Any {
 		)
 	}
 	return append(all,
-		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: address, Len: s.family.key.Bytes},
+		&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: address, Len: s.family.Key.Bytes},
 		&expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID},
 		&expr.Verdict{Kind: verdict},
 	)
@@ -154,8 +131,8 @@ func neighbours() []expr.Any {
 
 // addRules adds the chains, the sets, and their rules to the table.
 func (f *filter) addRules() error {
-	input := f.addChain("input", nftables.ChainHookInput, filterPriority)
-	output := f.addChain("output", nftables.ChainHookOutput, filterPriority)
+	input := f.conn.AddFilterChain(f.table, "input", nftables.ChainHookInput, filterPriority)
+	output := f.conn.AddFilterChain(f.table, "output", nftables.ChainHookOutput, filterPriority)
 	for _, chain := range []*nftables.Chain{input, output} {
 		f.conn.AddRule(&nftables.Rule{Table: f.table, Chain: chain, Exprs: neighbours()})
 	}
@@ -191,12 +168,15 @@ func (f *filter) addRules() error {
 // countKnocks counts the TCP segments from each peer to the port of probes. The chain is the last one, so a counted
 // segment has passed partitions, packet faults and the host's own firewall.
 func (f *filter) countKnocks() error {
-	chain := f.addChain("probes", nftables.ChainHookInput, math.MaxInt32-1)
+	chain := f.conn.AddFilterChain(f.table, "probes", nftables.ChainHookInput, math.MaxInt32-1)
 	peers := make(drops)
 	peers.add(knocks, slices.Collect(maps.Values(f.peers))...)
 	for _, s := range setsOf(knocks) {
 		set := f.set(s)
-		if err := f.conn.AddSet(set, s.family.elements(peers[knocks])); err != nil {
+		if err := f.conn.AddSet(set, nil); err != nil {
+			return err
+		}
+		if err := f.conn.AddAddresses(set, peers[knocks]...); err != nil {
 			return err
 		}
 		f.conn.AddRule(&nftables.Rule{Table: f.table, Chain: chain, Exprs: append([]expr.Any{
@@ -207,11 +187,4 @@ func (f *filter) countKnocks() error {
 		}, s.expressions(set, nil, nil)...)})
 	}
 	return nil
-}
-
-func (f *filter) addChain(name string, hook *nftables.ChainHook, priority nftables.ChainPriority) *nftables.Chain {
-	return f.conn.AddChain(&nftables.Chain{
-		Name: name, Table: f.table, Type: nftables.ChainTypeFilter, Policy: new(nftables.ChainPolicyAccept),
-		Hooknum: hook, Priority: &priority,
-	})
 }

@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"time"
 
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"github.com/google/nftables/xt"
-	"github.com/mdlayher/netlink"
-	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
 )
@@ -25,30 +22,15 @@ const (
 
 // rules lead what comes from chosen sources into a queue.
 type rules struct {
-	how    string
-	table  *nftables.Table
-	conn   *nftables.Conn
-	socket *netlink.Conn
+	how   string
+	table *nftables.Table
+	conn  *tables.Conn
 	// leftover is the name of the table if the socket does not own it. Without a reader the queue is bypassed.
 	leftover string
 }
 
-// family is what differs between IPv4 and IPv6.
-type family struct {
-	ipv4     bool
-	name     string
-	protocol byte
-	offset   uint32 // of the source in the header: RFC 791, RFC 8200
-	key      nftables.SetDatatype
-}
-
-var families = []family{
-	{true, "shaped4", unix.NFPROTO_IPV4, 12, nftables.TypeIPAddr},
-	{false, "shaped6", unix.NFPROTO_IPV6, 8, nftables.TypeIP6Addr},
-}
-
-func (f family) set(table *nftables.Table) *nftables.Set {
-	return &nftables.Set{Table: table, Name: f.name, KeyType: f.key}
+func (r *rules) set(family tables.Family) *nftables.Set {
+	return &nftables.Set{Table: r.table, Name: "shaped" + family.Suffix, KeyType: family.Key}
 }
 
 // newRules makes the table, which leads nothing into the queue yet. The kernel may lack
@@ -77,39 +59,31 @@ func newRules(name string, number uint16) (*rules, error) {
 	return nil, errors.Join(problems...)
 }
 
-func (r *rules) make(to expr.Any) error {
-	conn, err := nftables.New(nftables.AsLasting(), nftables.WithSockOptions(func(socket *netlink.Conn) error {
-		r.socket = socket
-		return nil
-	}))
+func (r *rules) make(to expr.Any) (err error) {
+	r.conn, err = tables.Open()
 	if err != nil {
-		return fmt.Errorf("open netlink: %w", err)
-	}
-	r.conn = conn
-	if err := r.socket.SetDeadline(time.Now().Add(netlinkLimit)); err != nil {
 		return err
 	}
-	owned, err := tables.Create(r.socket, r.table)
+	if err := r.conn.RenewDeadline(); err != nil {
+		return err
+	}
+	owned, err := r.conn.Create(r.table)
 	if err != nil {
 		return fmt.Errorf("make table %s: %w", r.table.Name, err)
 	}
 	if !owned {
 		r.leftover = r.table.Name
 	}
-	policy := nftables.ChainPolicyAccept
-	chain := r.conn.AddChain(&nftables.Chain{
-		Name: "input", Table: r.table, Type: nftables.ChainTypeFilter, Policy: &policy,
-		Hooknum: nftables.ChainHookInput, Priority: nftables.ChainPriorityRef(priority),
-	})
-	for _, family := range families {
-		set := family.set(r.table)
+	chain := r.conn.AddFilterChain(r.table, "input", nftables.ChainHookInput, priority)
+	for _, family := range tables.Families {
+		set := r.set(family)
 		if err := r.conn.AddSet(set, nil); err != nil {
 			return err
 		}
 		r.conn.AddRule(&nftables.Rule{Table: r.table, Chain: chain, Exprs: []expr.Any{
 			&expr.Meta{Key: expr.MetaKeyNFPROTO, Register: 1},
-			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{family.protocol}},
-			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: family.offset, Len: family.key.Bytes},
+			&expr.Cmp{Op: expr.CmpOpEq, Register: 1, Data: []byte{family.Protocol}},
+			&expr.Payload{DestRegister: 1, Base: expr.PayloadBaseNetworkHeader, Offset: family.Source, Len: family.Key.Bytes},
 			&expr.Lookup{SourceRegister: 1, SetName: set.Name, SetID: set.ID},
 			&expr.Meta{Key: expr.MetaKeyMARK, Register: 1},
 			&expr.Cmp{Op: expr.CmpOpNeq, Register: 1, Data: binary.NativeEndian.AppendUint32(nil, queueMark)},
@@ -121,22 +95,13 @@ func (r *rules) make(to expr.Any) error {
 
 // put leads what comes from sources into the queue and nothing else, in one transaction.
 func (r *rules) put(sources []netip.Addr) error {
-	if err := r.socket.SetDeadline(time.Now().Add(netlinkLimit)); err != nil {
+	if err := r.conn.RenewDeadline(); err != nil {
 		return err
 	}
-	for _, family := range families {
-		set := family.set(r.table)
+	for _, family := range tables.Families {
+		set := r.set(family)
 		r.conn.FlushSet(set)
-		var elements []nftables.SetElement
-		for _, source := range sources {
-			if source.Is4() == family.ipv4 {
-				elements = append(elements, nftables.SetElement{Key: source.AsSlice()})
-			}
-		}
-		if len(elements) == 0 {
-			continue
-		}
-		if err := r.conn.SetAddElements(set, elements); err != nil {
+		if err := r.conn.AddAddresses(set, sources...); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/google/nftables"
@@ -12,20 +13,42 @@ import (
 )
 
 const (
-	flagOwner   = 2 // NFT_TABLE_F_OWNER of linux/netfilter/nf_tables.h
-	removeLimit = 2 * time.Second
+	flagOwner        = 2 // NFT_TABLE_F_OWNER of linux/netfilter/nf_tables.h
+	operationTimeout = 2 * time.Second
 )
 
+// Conn is a connection with one lasting socket. It must be closed by CloseLasting.
+type Conn struct {
+	*nftables.Conn
+	socket *netlink.Conn
+}
+
+// Open returns a connection.
+func Open() (c *Conn, err error) {
+	c = new(Conn)
+	c.Conn, err = nftables.New(nftables.AsLasting(), nftables.WithSockOptions(func(socket *netlink.Conn) error {
+		c.socket = socket
+		return nil
+	}))
+	if err != nil {
+		return nil, fmt.Errorf("open netlink: %w", err)
+	}
+	return c, nil
+}
+
+// RenewDeadline gives the connection time for one operation.
+func (c *Conn) RenewDeadline() error { return c.socket.SetDeadline(time.Now().Add(operationTimeout)) }
+
 // Create creates an empty table of the family inet, and reports whether the socket owns it.
-func Create(socket *netlink.Conn, table *nftables.Table) (owned bool, err error) {
-	err = create(socket, table, flagOwner)
+func (c *Conn) Create(table *nftables.Table) (owned bool, err error) {
+	err = create(c.socket, table, flagOwner)
 	if !errors.Is(err, unix.EOPNOTSUPP) && !errors.Is(err, unix.EINVAL) {
 		return err == nil, err
 	}
 	if err := Remove(table.Name); err != nil { // an agent that died may have left it
 		return false, err
 	}
-	return false, create(socket, table, 0)
+	return false, create(c.socket, table, 0)
 }
 
 // create creates the empty table. The library cannot set a table's flags.
@@ -54,10 +77,48 @@ func create(socket *netlink.Conn, table *nftables.Table, flags uint32) error {
 	return err
 }
 
+// AddFilterChain adds a chain that accepts every packet for which it has no rule.
+func (c *Conn) AddFilterChain(
+	table *nftables.Table, name string, hook *nftables.ChainHook, priority nftables.ChainPriority,
+) *nftables.Chain {
+	return c.AddChain(&nftables.Chain{
+		Name: name, Table: table, Type: nftables.ChainTypeFilter, Policy: new(nftables.ChainPolicyAccept),
+		Hooknum: hook, Priority: &priority,
+	})
+}
+
+// AddAddresses adds to a set those addresses that are of its family.
+func (c *Conn) AddAddresses(set *nftables.Set, addresses ...netip.Addr) error {
+	var elements []nftables.SetElement
+	for _, address := range addresses {
+		if key := address.AsSlice(); len(key) == int(set.KeyType.Bytes) {
+			elements = append(elements, nftables.SetElement{Key: key})
+		}
+	}
+	if len(elements) == 0 {
+		return nil
+	}
+	return c.SetAddElements(set, elements)
+}
+
+// Family has the differences between IPv4 (RFC 791) and IPv6 (RFC 8200).
+type Family struct {
+	Suffix              string // for the names of sets
+	Protocol            byte
+	Source, Destination uint32 // offsets in the header
+	Key                 nftables.SetDatatype
+}
+
+// Families are IPv4 and IPv6.
+var Families = []Family{
+	{"4", unix.NFPROTO_IPV4, 12, 16, nftables.TypeIPAddr},
+	{"6", unix.NFPROTO_IPV6, 8, 24, nftables.TypeIP6Addr},
+}
+
 // Remove removes a table that no socket owns. A missing table is no error.
 func Remove(name string) error {
 	conn, err := nftables.New(nftables.WithSockOptions(func(socket *netlink.Conn) error {
-		return socket.SetDeadline(time.Now().Add(removeLimit))
+		return socket.SetDeadline(time.Now().Add(operationTimeout))
 	}))
 	if err == nil {
 		table := conn.AddTable(&nftables.Table{Family: nftables.TableFamilyINet, Name: name}) // so that there is one
