@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
 // Undo describes how to undo something that would outlive an agent that is killed. It is plain data, since another
@@ -39,12 +40,8 @@ type Ending struct {
 	Life    Life             `json:"life"`
 }
 
-// Life identifies a process. The kernel may reuse its pid, but not with the same start time (proc_pid_stat(5), field
-// 22, in clock ticks since boot).
-type Life struct {
-	Pid   int    `json:"pid"`
-	Start uint64 `json:"start"`
-}
+// Life is a process with the ways in which the guardian ends and resumes it.
+type Life tree.Process
 
 const (
 	maxNotes     = 16384 // that are valid at the same time

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
 const (
@@ -192,19 +194,19 @@ func (c Cgroup) write(name, value string) error {
 }
 
 // fill makes the cgroup and moves a program into it, all of it: also what is just being forked.
-func (c Cgroup) fill(leader Life) error {
+func (c Cgroup) fill(leader tree.Process) error {
 	if err := os.Mkdir(c.Dir, 0o755); err != nil {
 		return err
 	}
 	for range moveRounds {
 		inside := strings.Fields(c.read("cgroup.procs"))
 		moved := 0
-		for _, member := range family(leader) {
-			if slices.Contains(inside, strconv.Itoa(member.Pid)) || !member.runs() {
+		for _, member := range leader.Members() {
+			if slices.Contains(inside, strconv.Itoa(member.Pid)) || !member.Runs() {
 				continue
 			}
 			moved++
-			if err := c.write("cgroup.procs", strconv.Itoa(member.Pid)); err != nil && member.runs() {
+			if err := c.write("cgroup.procs", strconv.Itoa(member.Pid)); err != nil && member.Runs() {
 				return fmt.Errorf("move pid %d: %w", member.Pid, err)
 			}
 		}

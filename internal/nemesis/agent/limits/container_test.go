@@ -131,14 +131,14 @@ func TestAContainersMemoryIsLimitedFromTheHost(t *testing.T) {
 	}
 	kills := uint64(0)
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(time.Millisecond) {
-		over := !l.leader.runs() // before the last look, and the engine takes a while to tidy up
+		over := !l.leader.Runs() // before the last look, and the engine takes a while to tidy up
 		s, _ := l.Seen()         // of what has ended there is less to see
 		if kills = max(kills, s.OOMKills, s.Refused); over {
 			break
 		}
 	}
-	if l.leader.runs() || kills == 0 {
-		t.Errorf("it runs: %v, and met the limit %d times", l.leader.runs(), kills)
+	if l.leader.Runs() || kills == 0 {
+		t.Errorf("it runs: %v, and met the limit %d times", l.leader.Runs(), kills)
 	}
 	clearLimits(t, l)
 	if _, err := os.Stat(before.Dir); !os.IsNotExist(err) {

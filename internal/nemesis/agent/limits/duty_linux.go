@@ -23,7 +23,7 @@ const (
 // duty limits the CPU time of a program without any privilege: what has used up its share
 // is stopped until it has a share again. One that is idle is never stopped.
 type duty struct {
-	leader Life
+	leader tree.Process
 	end    chan struct{}
 	work   sync.WaitGroup
 
@@ -36,7 +36,7 @@ type duty struct {
 	total   time.Duration // for which it was stopped before
 }
 
-func newDuty(leader Life, cores float64, held bool) *duty {
+func newDuty(leader tree.Process, cores float64, held bool) *duty {
 	d := &duty{leader: leader, cores: cores, held: held, end: make(chan struct{})}
 	d.work.Go(d.run)
 	return d
@@ -48,7 +48,7 @@ func (d *duty) run() {
 	meter := newMeter(d.leader)
 	credit := dutyBurst // steer cuts it to what the limit allows
 	used := meter.read()
-	for at := time.Now(); d.leader.runs(); {
+	for at := time.Now(); d.leader.Runs(); {
 		select {
 		case <-d.end:
 			return
@@ -69,7 +69,7 @@ func (d *duty) steer(credit, passed time.Duration) time.Duration {
 	burst := time.Duration(d.cores * float64(dutyBurst))
 	credit = min(burst, credit+time.Duration(d.cores*float64(passed)))
 	switch {
-	case d.held || !d.leader.runs():
+	case d.held || !d.leader.Runs():
 	case !d.stopped && credit <= 0:
 		_ = stop(d.leader) // the limiter has checked that its processes can be reached
 		d.stopped, d.since = true, time.Now()
@@ -130,26 +130,26 @@ func (d *duty) close() error {
 }
 
 // stop stops a program. If that has several processes, it waits for each parent, which must not see its child stop.
-func stop(leader Life) error {
-	if members := family(leader); len(members) == 1 {
+func stop(leader tree.Process) error {
+	if members := leader.Members(); len(members) == 1 {
 		return signalAll(members, unix.SIGSTOP)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
-	_, err := tree.Process(leader).Pause(ctx)
+	_, err := leader.Pause(ctx)
 	return err
 }
 
 // resume resumes a program, children first, so that no parent sees a stopped child.
-func resume(leader Life) error {
-	members := family(leader)
+func resume(leader tree.Process) error {
+	members := leader.Members()
 	slices.Reverse(members)
 	return signalAll(members, unix.SIGCONT)
 }
 
-func signalAll(members []Life, signal unix.Signal) (err error) {
+func signalAll(members []tree.Process, signal unix.Signal) (err error) {
 	for _, member := range members {
-		err = errors.Join(err, tree.Process(member).Signal(signal))
+		err = errors.Join(err, member.Signal(signal))
 	}
 	return err
 }

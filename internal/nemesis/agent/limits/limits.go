@@ -14,6 +14,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
 // Limit is what a program may use. The zero value of a field is no limit.
@@ -143,19 +145,12 @@ type Ability struct {
 	Why      string // there is none, and what to do about it
 }
 
-// Life is one process: the kernel gives its pid to another one day, but not with the same start
-// time (proc_pid_stat(5), field 22, in clock ticks since boot).
-type Life struct {
-	Pid   int    `json:"pid"`
-	Start uint64 `json:"start"`
-}
-
 // Undo is all that it takes to undo limits: see [Revert].
 type Undo struct {
-	Leader  Life       `json:"leader"`
-	Cgroups []Cgroup   `json:"cgroups,omitempty"`
-	Rlimits []Previous `json:"rlimits,omitempty"`
-	Stopped bool       `json:"stopped,omitempty"` // it may have been stopped, to limit its CPU time
+	Leader  tree.Process `json:"leader"`
+	Cgroups []Cgroup     `json:"cgroups,omitempty"`
+	Rlimits []Previous   `json:"rlimits,omitempty"`
+	Stopped bool         `json:"stopped,omitempty"` // it may have been stopped, to limit its CPU time
 }
 
 // Cgroup is a cgroup that we made.
@@ -168,10 +163,10 @@ type Cgroup struct {
 // Previous is a soft resource limit before it was changed. Hard limits stay unchanged, since raising them again takes
 // privileges.
 type Previous struct {
-	Life     Life   `json:"life"`
-	Resource int    `json:"resource"` // as of getrlimit(2)
-	Was      uint64 `json:"was"`
-	Ours     uint64 `json:"ours"`
+	Life     tree.Process `json:"life"`
+	Resource int          `json:"resource"` // as of getrlimit(2)
+	Was      uint64       `json:"was"`
+	Ours     uint64       `json:"ours"`
 }
 
 // Seen is what the kernel reports of a program and its limits. Counters without a source are zero.

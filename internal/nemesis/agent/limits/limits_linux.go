@@ -19,7 +19,7 @@ import (
 
 // Limiter limits one program. It can be used from several goroutines.
 type Limiter struct {
-	leader      Life
+	leader      tree.Process
 	name        string // of its cgroups
 	data        string
 	note        func(Undo) error
@@ -71,7 +71,7 @@ func (l *Limiter) Apply(limit Limit) error {
 	if limit == l.limit {
 		return nil
 	}
-	if limit != (Limit{}) && !l.leader.runs() {
+	if limit != (Limit{}) && !l.leader.Runs() {
 		return fmt.Errorf("limit pid %d: it has ended: %w", l.leader.Pid, os.ErrNotExist)
 	}
 	if l.limit.Frozen && limit.Frozen && !l.held { // so that it does not run while it is thawed below
@@ -79,7 +79,7 @@ func (l *Limiter) Apply(limit Limit) error {
 		if err := l.note(l.undo); err != nil {
 			return err
 		}
-		_ = signalAll(family(l.leader), unix.SIGSTOP) // who may freeze a process may also stop it
+		_ = signalAll(l.leader.Members(), unix.SIGSTOP) // who may freeze a process may also stop it
 		defer func() { _ = resume(l.leader) }()
 	}
 	if l.limit.Frozen { // what is frozen cannot change its cgroup
@@ -165,7 +165,7 @@ func (l *Limiter) impose(resource Resource, limit Limit) (string, error) {
 	}
 	switch resource {
 	case CPU:
-		if err := signalAll(family(l.leader), 0); err != nil {
+		if err := signalAll(l.leader.Members(), 0); err != nil {
 			return "", err
 		}
 		l.undo.Stopped = true
@@ -179,7 +179,7 @@ func (l *Limiter) impose(resource Resource, limit Limit) (string, error) {
 	case Files:
 		return l.lower(resource, uint64(limit.Files))
 	case Processes:
-		for _, member := range family(l.leader) {
+		for _, member := range l.leader.Members() {
 			if why := exempt(tree.StatusField(member.Pid, "Uid"), tree.StatusField(member.Pid, "CapEff")); why != "" {
 				return "", fmt.Errorf("%w, and %s", refused, why)
 			}
@@ -217,7 +217,7 @@ func (l *Limiter) enter(at Cgroup, resource Resource, limit Limit) (string, erro
 // lower limits all processes of the program by a resource limit.
 func (l *Limiter) lower(resource Resource, more uint64) (string, error) {
 	var results []string
-	for _, member := range family(l.leader) {
+	for _, member := range l.leader.Members() {
 		how, err := lower(member, resource, more, func(p Previous) error {
 			l.undo.Rlimits = append(l.undo.Rlimits, p)
 			return l.note(l.undo)
@@ -227,7 +227,7 @@ func (l *Limiter) lower(resource Resource, more uint64) (string, error) {
 		}
 		if err == nil {
 			results = append(results, how)
-		} else if member.runs() {
+		} else if member.Runs() {
 			return "", err
 		}
 	}
@@ -329,11 +329,11 @@ func (l *Limiter) Seen() (Seen, error) {
 			seen.Left[resource] = left
 		}
 	}
-	if !l.leader.runs() {
+	if !l.leader.Runs() {
 		return seen, fmt.Errorf("pid %d has ended: %w", l.leader.Pid, os.ErrNotExist)
 	}
 	seen.CPUTime = l.meter.read()
-	for _, member := range family(l.leader) {
+	for _, member := range l.leader.Members() {
 		open, _ := descriptors(member.Pid) // none if it has ended
 		seen.OpenFiles = max(seen.OpenFiles, len(open))
 	}

@@ -482,7 +482,7 @@ func TestWhatIsForkedMeanwhileIsLimitedAndHealedToo(t *testing.T) {
 	l := limiter(t, p, true)
 	apply(t, l, Limit{Memory: 1 << 30, Refuse: true})
 	p.must("fork 1")
-	members := family(l.leader)
+	members := l.leader.Members()
 	if len(members) != 2 {
 		t.Fatalf("%v", members)
 	}
@@ -505,7 +505,7 @@ func TestAnotherProcessWithThePidIsLeftAlone(t *testing.T) {
 	}
 	was := limitOf(p.pid(), unix.RLIMIT_NOFILE)
 	cur, _ := strconv.ParseUint(was, 10, 64)
-	other := Life{life.Pid, life.Start - 1}
+	other := tree.Process{Pid: life.Pid, Start: life.Start - 1}
 	undo := Undo{Leader: other, Stopped: true, Rlimits: []Previous{{Life: other, Resource: unix.RLIMIT_NOFILE, Was: 3, Ours: cur}}}
 	if err := Revert(undo); err != nil {
 		t.Error(err)

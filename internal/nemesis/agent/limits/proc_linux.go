@@ -7,26 +7,17 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
 // lifeOf returns the identity of a process that runs.
-func lifeOf(pid int) (Life, error) {
+func lifeOf(pid int) (tree.Process, error) {
 	p, err := tree.Find(pid)
 	if err == nil && !p.Runs() {
 		err = fmt.Errorf("pid %d has ended: %w", pid, os.ErrNotExist)
 	}
-	return Life(p), err
-}
-
-// runs reports whether it is still that process that has the pid.
-func (l Life) runs() bool { return tree.Process(l).Runs() }
-
-// family returns the processes of a program, each parent before its children.
-func family(leader Life) []Life {
-	return lists.Map(tree.Process(leader).Members(), func(member tree.Process) Life { return Life(member) })
+	return p, err
 }
 
 const maxAncestors = 1000
@@ -54,18 +45,20 @@ const meterLook = 100 * time.Millisecond // after which a meter looks for new pr
 
 // meter adds up the CPU time of all processes of a program.
 type meter struct {
-	leader Life
+	leader tree.Process
 	looked time.Time
-	each   map[Life]time.Duration // as it was read last
+	each   map[tree.Process]time.Duration // as it was read last
 	sum    time.Duration
 }
 
-func newMeter(leader Life) *meter { return &meter{leader: leader, each: make(map[Life]time.Duration)} }
+func newMeter(leader tree.Process) *meter {
+	return &meter{leader: leader, each: make(map[tree.Process]time.Duration)}
+}
 
 // read returns what the program has used in its life.
 func (m *meter) read() time.Duration {
 	if now := time.Now(); now.Sub(m.looked) > meterLook {
-		for _, member := range family(m.leader) {
+		for _, member := range m.leader.Members() {
 			m.each[member] += 0 // a new one begins at nothing
 		}
 		m.looked = now

@@ -27,7 +27,7 @@ var rlimits = map[Resource]struct {
 
 // lower sets a soft resource limit of a process, so that it can add that much to what it has.
 // The record of it comes before.
-func lower(life Life, resource Resource, more uint64, record func(Previous) error) (string, error) {
+func lower(life tree.Process, resource Resource, more uint64, record func(Previous) error) (string, error) {
 	number := rlimits[resource].number
 	var was unix.Rlimit
 	if err := prlimit(life.Pid, number, nil, &was); err != nil {
@@ -44,7 +44,7 @@ func lower(life Life, resource Resource, more uint64, record func(Previous) erro
 	if err := record(previous); err != nil {
 		return "", err
 	}
-	if !life.runs() {
+	if !life.Runs() {
 		return "", fmt.Errorf("pid %d has ended: %w", life.Pid, os.ErrNotExist)
 	}
 	if err := prlimit(life.Pid, number, &unix.Rlimit{Cur: has, Max: was.Max}, nil); err != nil {
@@ -188,11 +188,11 @@ func exempt(user, capabilities string) string {
 
 // raise restores the recorded limits of a program. Processes that were forked meanwhile have inherited the changed
 // limits, and get those of the leader. A limit with another value was changed by another program, and stays.
-func raise(leader Life, all []Previous) error {
+func raise(leader tree.Process, all []Previous) error {
 	if len(all) == 0 {
 		return nil
 	}
-	members := family(leader)
+	members := leader.Members()
 	var problems []error
 	for _, previous := range all {
 		if !slices.Contains(members, previous.Life) {
@@ -201,7 +201,7 @@ func raise(leader Life, all []Previous) error {
 	}
 	for _, member := range members {
 		for _, number := range []int{unix.RLIMIT_DATA, unix.RLIMIT_NOFILE, unix.RLIMIT_NPROC} {
-			if err := restore(member, number, all); err != nil && member.runs() {
+			if err := restore(member, number, all); err != nil && member.Runs() {
 				problems = append(problems, err)
 			}
 		}
@@ -209,8 +209,8 @@ func raise(leader Life, all []Previous) error {
 	return errors.Join(problems...)
 }
 
-func restore(member Life, number int, all []Previous) error {
-	if !member.runs() {
+func restore(member tree.Process, number int, all []Previous) error {
+	if !member.Runs() {
 		return nil
 	}
 	var now unix.Rlimit
