@@ -100,7 +100,7 @@ func (a *agent) serve(ctx context.Context, in io.Reader, out io.Writer, hangs fu
 	bye, why := a.loop(ctx, lines)
 	if bye == nil {
 		log.Print(why)
-		a.notify(Reply{Lost: &Lost{What: Itself, Why: why}})
+		a.reportLoss(Lost{What: Itself, Why: why})
 		late := time.AfterFunc(leaveTimeout, hangs)
 		defer late.Stop()
 	}
@@ -297,6 +297,8 @@ func (a *agent) notice(e Exited) {
 	a.disks.awaitReport(e.Process)
 	a.notify(Reply{Exited: &e})
 }
+
+func (a *agent) reportLoss(l Lost) { a.notify(Reply{Lost: &l}) }
 
 // notify sends a reply without a request, unless the agent is about to exit.
 func (a *agent) notify(r Reply) {

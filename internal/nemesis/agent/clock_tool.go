@@ -64,10 +64,8 @@ func (c *Clock) validate() error {
 
 // clockTool changes the clocks of the processes that the agent starts.
 type clockTool struct {
-	journal *journal
-
-	mu        sync.Mutex // guards the map only
-	processes map[string]*clocked
+	journal   *journal
+	processes byProcess[clocked]
 }
 
 const (
@@ -91,10 +89,6 @@ type hook struct {
 	applied map[string]faultspec.ClockLayer
 }
 
-func newClockTool(journal *journal) *clockTool {
-	return &clockTool{journal: journal, processes: make(map[string]*clocked)}
-}
-
 var clocksSupported = rememberSuccess(clock.Supported)
 
 func (t *clockTool) survey(context.Context) []faultspec.Ability {
@@ -105,21 +99,9 @@ func (t *clockTool) survey(context.Context) []faultspec.Ability {
 	return []faultspec.Ability{{Name: faultspec.Clocks, How: how}}
 }
 
-// find returns the clock of a process. If there is none, it creates one for the program, unless that is nil.
-func (t *clockTool) find(name string, program *tree.Program) *clocked {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	c := t.processes[name]
-	if c == nil && program != nil {
-		c = &clocked{name: name, program: program, hooks: make(map[tree.Process]*hook)}
-		t.processes[name] = c
-	}
-	return c
-}
-
 // started applies the layers to a process that was restarted.
 func (t *clockTool) started(_ context.Context, spec clusters.Process, program *tree.Program) error {
-	c := t.find(spec.Name, program)
+	c := t.processes.add(spec.Name, &clocked{name: spec.Name, program: program, hooks: make(map[tree.Process]*hook)})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_ = c.release() // of processes that have ended
@@ -139,7 +121,7 @@ func (t *clockTool) started(_ context.Context, spec clusters.Process, program *t
 
 // set handles a request.
 func (t *clockTool) set(r Clock) (ClockReply, error) {
-	c := t.find(r.Process, nil)
+	c := t.processes.get(r.Process)
 	if c == nil {
 		return ClockReply{}, fmt.Errorf("clock of %s: unknown process: it was never started", r.Process)
 	}
@@ -317,11 +299,8 @@ func (h *hook) change(layers []faultspec.ClockLayer) clock.Change {
 }
 
 func (t *clockTool) heal(context.Context) error {
-	t.mu.Lock()
-	processes := slices.Collect(maps.Values(t.processes))
-	t.mu.Unlock()
 	var problems []error
-	for _, c := range processes {
+	for _, c := range t.processes.all() {
 		c.mu.Lock()
 		if c.follows != nil {
 			if err := t.apply(c, nil, func(tree.Process, *hook, clock.Reading, clock.Reading) {}); !errors.Is(err, errGone) {

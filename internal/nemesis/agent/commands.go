@@ -37,10 +37,7 @@ func (s *supervisor) beside(ctx context.Context, r Run) (RunReply, error) {
 	if err != nil {
 		return RunReply{}, fmt.Errorf("run %s: %w", r.Argv[0], err)
 	}
-	p.mu.Lock()
-	spec := p.spec
-	p.mu.Unlock()
-	return runBeside(ctx, spec, r.Argv, r.Limit, s.mark)
+	return runBeside(ctx, p.lastSpec(), r.Argv, r.Limit, s.mark)
 }
 
 // stopByCommand runs the command that ends a process. The process may end before or after the command.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -123,14 +124,14 @@ type diskTool struct {
 	isLocal bool   // the checker can replace this agent by one in a user namespace
 	journal *journal
 	lost    func(Lost) // called when a layer has ended unexpectedly
-
-	mu      sync.Mutex // guards the maps only
-	disks   map[string]*covered
-	watched map[string]<-chan struct{} // by process; closed when the end of its latest layer was reported
+	disks   byProcess[covered]
 }
 
 // covered is the disk of a process by name, with all restarts of the process.
 type covered struct {
+	// watched is closed when the end of the latest layer was reported. It is nil before the first layer.
+	watched atomic.Pointer[chan struct{}]
+
 	mu    sync.Mutex // held while the disk changes
 	name  string
 	dir   string
@@ -141,12 +142,6 @@ type covered struct {
 	rules []faultspec.Rule
 	trip  *disk.Trip
 	past  map[string]disk.RuleStats // the counts of active rules in earlier layers
-}
-
-func newDiskTool(host *Hello, journal *journal, lost func(Lost)) *diskTool {
-	return &diskTool{
-		host: host, journal: journal, lost: lost, disks: make(map[string]*covered), watched: make(map[string]<-chan struct{}),
-	}
 }
 
 var disksSupported = rememberSuccess(disk.Supported)
@@ -190,15 +185,9 @@ func (t *diskTool) starting(ctx context.Context, spec clusters.Process) error {
 		return fmt.Errorf("cover %q, the data of %s: it is not in %s, the directory of this run",
 			spec.Data, spec.Name, t.host.Dir)
 	}
-	t.mu.Lock()
-	c := t.disks[spec.Name]
-	if c == nil {
-		c = &covered{
-			name: spec.Name, dir: spec.Data, user: spec.User, past: make(map[string]disk.RuleStats), flags: diskFlags(spec),
-		}
-		t.disks[spec.Name] = c
-	}
-	t.mu.Unlock()
+	c := t.disks.add(spec.Name, &covered{
+		name: spec.Name, dir: spec.Data, user: spec.User, past: make(map[string]disk.RuleStats), flags: diskFlags(spec),
+	})
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.dir != spec.Data {
@@ -243,9 +232,7 @@ func (t *diskTool) cover(ctx context.Context, c *covered) error {
 		return err
 	}
 	watched := make(chan struct{})
-	t.mu.Lock()
-	t.watched[c.name] = watched
-	t.mu.Unlock()
+	c.watched.Store(&watched)
 	go t.watch(c, c.layer, watched) // ends with the layer, or with the program
 	return c.apply(ctx)
 }
@@ -300,14 +287,12 @@ func (t *diskTool) detach(c *covered, layer *disk.Disk) bool {
 
 // awaitReport waits until the end of a process's layer was reported, which may be why the process has ended.
 func (t *diskTool) awaitReport(process string) {
-	t.mu.Lock()
-	watched := t.watched[process]
-	t.mu.Unlock()
-	if watched == nil {
+	c := t.disks.get(process)
+	if c == nil || c.watched.Load() == nil {
 		return
 	}
 	select {
-	case <-watched:
+	case <-*c.watched.Load():
 	case <-time.After(reportLimit):
 	}
 }
@@ -365,10 +350,15 @@ func (c *covered) met(ctx context.Context) (map[string]disk.RuleStats, error) {
 	return all, nil
 }
 
+// forgetEndedRules drops the counts of the rules that are no longer active. The caller holds c.mu.
+func (c *covered) forgetEndedRules() {
+	maps.DeleteFunc(c.past, func(id string, _ disk.RuleStats) bool {
+		return !slices.ContainsFunc(c.rules, func(rule faultspec.Rule) bool { return rule.ID == id })
+	})
+}
+
 func (t *diskTool) find(process string) (*covered, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	c := t.disks[process]
+	c := t.disks.get(process)
 	if c == nil {
 		return nil, fmt.Errorf("the disk of %s is not covered: the process was started without that", process)
 	}
@@ -388,9 +378,7 @@ func (t *diskTool) set(ctx context.Context, r Disk) (DiskReply, error) {
 		return DiskReply{}, err
 	}
 	c.rules = r.Rules
-	maps.DeleteFunc(c.past, func(id string, _ disk.RuleStats) bool {
-		return !slices.ContainsFunc(c.rules, func(rule faultspec.Rule) bool { return rule.ID == id })
-	})
+	c.forgetEndedRules()
 	if c.layer != nil {
 		err = c.apply(ctx)
 	}
@@ -480,9 +468,7 @@ func (c *covered) disarm(ctx context.Context) error {
 // bared calls do while no layer covers the data of a process. The process must not run. Its next start covers the data
 // again.
 func (t *diskTool) bared(ctx context.Context, process string, do func() error) error {
-	t.mu.Lock()
-	c := t.disks[process]
-	t.mu.Unlock()
+	c := t.disks.get(process)
 	if c == nil {
 		return do()
 	}
@@ -495,10 +481,8 @@ func (t *diskTool) bared(ctx context.Context, process string, do func() error) e
 	if err := t.uncover(ctx, c); err != nil {
 		return err
 	}
-	maps.DeleteFunc(met, func(id string, _ disk.RuleStats) bool {
-		return !slices.ContainsFunc(c.rules, func(rule faultspec.Rule) bool { return rule.ID == id })
-	})
 	c.past = met
+	c.forgetEndedRules()
 	return do()
 }
 
@@ -551,10 +535,7 @@ func (t *diskTool) leave(ctx context.Context, ended bool) error {
 }
 
 func (t *diskTool) each(do func(*covered) error) error {
-	t.mu.Lock()
-	disks := slices.Collect(maps.Values(t.disks))
-	t.mu.Unlock()
-	return each.Do(disks, func(c *covered) error {
+	return each.Do(t.disks.all(), func(c *covered) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return do(c)

@@ -30,10 +30,7 @@ func (d Dying) handle(a *agent, _ uint64) (DyingReply, error) {
 	if l == nil {
 		return DyingReply{}, nil
 	}
-	p.mu.Lock()
-	path := p.spec.Log
-	p.mu.Unlock()
-	text, err := files.Tail(path, l.logFrom, crashes.MaxOutputBytes)
+	text, err := files.Tail(p.lastSpec().Log, l.logFrom, crashes.MaxOutputBytes)
 	lines := strings.Split(text, "\n")
 	return DyingReply{crashes.GoCrashStart(lines) >= 0 || crashes.DumpStart(lines) >= 0}, err
 }

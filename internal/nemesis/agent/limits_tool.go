@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -39,11 +37,9 @@ type LimitsReply struct {
 
 // limitTool limits the processes that the agent starts.
 type limitTool struct {
-	hello   *Hello
-	journal *journal
-
-	mu       sync.Mutex // guards the map only
-	programs map[string]*limited
+	hello    *Hello
+	journal  *journal
+	programs byProcess[limited]
 }
 
 // limited is a process by name, with all its restarts.
@@ -55,10 +51,6 @@ type limited struct {
 	limiter *limits.Limiter // of the running process
 }
 
-func newLimitTool(hello *Hello, journal *journal) *limitTool {
-	return &limitTool{hello: hello, journal: journal, programs: make(map[string]*limited)}
-}
-
 func (l *limitTool) survey(context.Context) []faultspec.Ability {
 	return lists.Map(limits.Survey(l.hello.Dir), func(a limits.Ability) faultspec.Ability {
 		return faultspec.Ability{Name: limitAbilities[a.Resource], How: a.How, Why: a.Why}
@@ -67,13 +59,7 @@ func (l *limitTool) survey(context.Context) []faultspec.Ability {
 
 // started applies the limits to a process that was restarted.
 func (l *limitTool) started(_ context.Context, spec clusters.Process, program *tree.Program) error {
-	l.mu.Lock()
-	p := l.programs[spec.Name]
-	if p == nil {
-		p = &limited{name: spec.Name}
-		l.programs[spec.Name] = p
-	}
-	l.mu.Unlock()
+	p := l.programs.add(spec.Name, &limited{name: spec.Name})
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.program = program
@@ -114,15 +100,9 @@ func (l *limitTool) end(p *limited) error {
 	return nil
 }
 
-func (l *limitTool) find(process string) *limited {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.programs[process]
-}
-
 // set handles a request.
 func (l *limitTool) set(r Limits) (LimitsReply, error) {
-	p := l.find(r.Process)
+	p := l.programs.get(r.Process)
 	if p == nil {
 		return LimitsReply{}, fmt.Errorf("limit %s: unknown process: it was never started", r.Process)
 	}
@@ -153,7 +133,7 @@ func (l *limitTool) set(r Limits) (LimitsReply, error) {
 // process is to be stopped. It thaws a frozen process before a kill, since with cgroups of version 1 a frozen process
 // does not die.
 func (l *limitTool) aroundSignal(r Signal, send func() (SignalReply, error)) (SignalReply, error) {
-	p := l.find(r.Process)
+	p := l.programs.get(r.Process)
 	if p == nil {
 		return send()
 	}
@@ -182,11 +162,8 @@ func (l *limitTool) aroundSignal(r Signal, send func() (SignalReply, error)) (Si
 }
 
 func (l *limitTool) heal(context.Context) error {
-	l.mu.Lock()
-	programs := slices.Collect(maps.Values(l.programs))
-	l.mu.Unlock()
 	var problems []error
-	for _, p := range programs {
+	for _, p := range l.programs.all() {
 		p.mu.Lock()
 		problems = append(problems, l.end(p))
 		p.mu.Unlock()

@@ -29,10 +29,7 @@ func (l Lines) handle(a *agent, _ uint64) (LinesReply, error) {
 	if err != nil {
 		return LinesReply{}, err
 	}
-	p.mu.Lock()
-	path := p.spec.Log
-	p.mu.Unlock()
-	return readLines(path, l.From)
+	return readLines(p.lastSpec().Log, l.From)
 }
 
 func readLines(path string, from int64) (LinesReply, error) {

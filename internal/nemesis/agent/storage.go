@@ -2,7 +2,6 @@ package agent
 
 import (
 	"fmt"
-	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/storage"
@@ -16,7 +15,7 @@ type Storage struct {
 func (s *Storage) validate() error { return validateName("process", s.Process) }
 
 func (s Storage) handle(a *agent, _ uint64) (storage.Report, error) {
-	tracker := a.trackers.find(s.Process)
+	tracker := a.trackers.get(s.Process)
 	if tracker == nil {
 		return storage.Report{}, fmt.Errorf("%s was not started with a data directory", s.Process)
 	}
@@ -28,45 +27,29 @@ func (s Storage) handle(a *agent, _ uint64) (storage.Report, error) {
 }
 
 // trackers has a tracker for each process with a data directory. The zero value has none.
-type trackers struct {
-	mu        sync.Mutex
-	byProcess map[string]*storage.Tracker
-}
-
-func (t *trackers) find(process string) *storage.Tracker {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.byProcess[process]
-}
+type trackers struct{ byProcess[storage.Tracker] }
 
 // starting is called before each start of a process.
 func (t *trackers) starting(root string, spec clusters.Process) {
 	if spec.Data == "" {
 		return
 	}
-	if tracker := t.find(spec.Name); tracker != nil {
+	if tracker := t.get(spec.Name); tracker != nil {
 		tracker.Restarting()
 		return
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byProcess == nil {
-		t.byProcess = make(map[string]*storage.Tracker)
-	}
-	t.byProcess[spec.Name] = storage.New(root, spec)
+	t.add(spec.Name, storage.New(root, spec))
 }
 
 // measure is called before a fault may take data from a process.
 func (t *trackers) measure(process string) {
-	if tracker := t.find(process); tracker != nil {
+	if tracker := t.get(process); tracker != nil {
 		tracker.Measure()
 	}
 }
 
 func (t *trackers) close() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, tracker := range t.byProcess {
+	for _, tracker := range t.all() {
 		tracker.Close()
 	}
 }

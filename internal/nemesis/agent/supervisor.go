@@ -86,7 +86,7 @@ type life struct {
 
 func (a *agent) newSupervisor() *supervisor {
 	return &supervisor{
-		journal: a.journal, leash: a.hello.StopOnExpiry, exited: a.notice, lost: func(l Lost) { a.notify(Reply{Lost: &l}) },
+		journal: a.journal, leash: a.hello.StopOnExpiry, exited: a.notice, lost: a.reportLoss,
 		spares: a.spares, mark: newCommandMark(), processes: make(map[string]*process),
 	}
 }
@@ -104,10 +104,7 @@ func (s *supervisor) start(ctx context.Context, spec clusters.Process) (*tree.Pr
 	if l := p.current(); l != nil && !l.over() {
 		return nil, fmt.Errorf("start %s: it runs already, as pid %d", spec.Name, l.Main().Pid)
 	}
-	p.mu.Lock()
-	before := p.spec.Files
-	p.mu.Unlock()
-	if err := writeFiles(spec, before); err != nil {
+	if err := writeFiles(spec, p.lastSpec().Files); err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
 	l, err := s.launch(spec, s.sparesFor(p))
@@ -441,6 +438,13 @@ func (p *process) acquire(ctx context.Context) error {
 }
 
 func (p *process) release() { <-p.turn }
+
+// lastSpec returns how the process was last started.
+func (p *process) lastSpec() clusters.Process {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.spec
+}
 
 func (p *process) current() *life {
 	p.mu.Lock()

@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
@@ -32,6 +35,37 @@ func rememberSuccess(try func() (how string, err error)) func() (string, error) 
 	}
 }
 
+// byProcess has what a tool keeps for each process, by its name. The zero value is empty, and its methods may be called
+// concurrently.
+type byProcess[T any] struct {
+	mu      sync.Mutex
+	entries map[string]*T
+}
+
+// get returns nil if the process has no entry.
+func (b *byProcess[T]) get(name string) *T {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.entries[name]
+}
+
+// add returns the entry of a process, which becomes the given one if it had none.
+func (b *byProcess[T]) add(name string, entry *T) *T {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.entries == nil {
+		b.entries = make(map[string]*T)
+	}
+	b.entries[name] = cmp.Or(b.entries[name], entry)
+	return b.entries[name]
+}
+
+func (b *byProcess[T]) all() []*T {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Collect(maps.Values(b.entries))
+}
+
 // tool injects one kind of fault on the node. It handles several requests at the same time.
 type tool interface {
 	// survey returns what the tool can do here, without any side effect.
@@ -45,11 +79,10 @@ type tool interface {
 
 // newTools returns the tools of a session.
 func (a *agent) newTools() []tool {
-	a.limits = newLimitTool(a.hello, a.journal)
+	a.limits = &limitTool{hello: a.hello, journal: a.journal}
 	a.packets = newPacketTool(a.hello, a.barrier)
-	a.clocks = newClockTool(a.journal)
-	a.disks = newDiskTool(a.hello, a.journal, func(l Lost) { a.notify(Reply{Lost: &l}) })
-	a.disks.isLocal = len(a.hello.Opposite) > 0
+	a.clocks = &clockTool{journal: a.journal}
+	a.disks = &diskTool{host: a.hello, isLocal: len(a.hello.Opposite) > 0, journal: a.journal, lost: a.reportLoss}
 	a.hostClock = newHostClockTool(a.hello, a.journal)
 	return []tool{a.limits, a.packets, a.clocks, a.disks, a.hostClock}
 }
