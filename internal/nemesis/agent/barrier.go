@@ -7,7 +7,6 @@ import (
 	"net/netip"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/links"
 )
@@ -76,20 +75,21 @@ type proxyBarrier struct {
 }
 
 func (b *proxyBarrier) block(pairs []faultspec.Pair) ([]Dropped, error) {
-	cut := make(map[faultspec.Pair]bool, len(pairs))
 	for _, pair := range pairs {
 		if (pair.From == b.node || pair.To == b.node) && !b.proxy.Serves(pair.From, pair.To) {
 			return nil, fmt.Errorf("block %s to %s: %s serves no link between them", pair.From, pair.To, b.node)
 		}
-		cut[pair] = true
 	}
-	return inPairs(b.proxy.Block(func(from, to string) bool { return cut[faultspec.Pair{From: from, To: to}] })), nil
+	return inPairs(b.proxy.Block(pairs)), nil
 }
 
 func (b *proxyBarrier) dropped() ([]Dropped, error) { return inPairs(b.proxy.Held()), nil }
 
-func inPairs(held []links.Held) []Dropped {
-	return lists.Map(held, func(h links.Held) Dropped { return Dropped{faultspec.Pair{From: h.From, To: h.To}, h.Bytes} })
+func inPairs(amounts map[faultspec.Pair]uint64) (dropped []Dropped) {
+	for pair, amount := range amounts {
+		dropped = append(dropped, Dropped{pair, amount})
+	}
+	return dropped
 }
 
 func (b *proxyBarrier) clients() error {

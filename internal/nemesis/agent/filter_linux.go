@@ -313,11 +313,7 @@ func (f *filter) dropped() ([]Dropped, error) {
 	for pair, amount := range f.carried {
 		counts[pair] += amount
 	}
-	var dropped []Dropped
-	for pair, amount := range counts {
-		dropped = append(dropped, Dropped{pair, amount})
-	}
-	return dropped, err
+	return inPairs(counts), err
 }
 
 func (f *filter) knocked() (map[string]uint64, error) {

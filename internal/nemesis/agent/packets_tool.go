@@ -214,13 +214,10 @@ func (p *packetTool) shapeStreams(pairs []faultspec.ShapedPair) (ShapeReply, err
 		}
 		shapes[pair.Pair] = pair.Shape
 	}
-	p.proxy.ShapeStreams(func(from, to string) (faultspec.Shape, bool) {
-		shape, shaped := shapes[faultspec.Pair{From: from, To: to}]
-		return shape, shaped
-	})
+	p.proxy.ShapeStreams(shapes)
 	reply := ShapeReply{}
-	for _, shaped := range p.proxy.Counts() {
-		reply.Counts = append(reply.Counts, ShapedCount{faultspec.Pair{From: shaped.From, To: shaped.To}, shaped.Count})
+	for pair, count := range p.proxy.Counts() {
+		reply.Counts = append(reply.Counts, ShapedCount{pair, count})
 	}
 	return reply, nil
 }
@@ -229,7 +226,7 @@ func (p *packetTool) started(context.Context, clusters.Process, *tree.Program) e
 
 func (p *packetTool) heal(context.Context) error {
 	if p.proxy != nil {
-		p.proxy.ShapeStreams(func(string, string) (faultspec.Shape, bool) { return faultspec.Shape{}, false })
+		p.proxy.ShapeStreams(nil)
 	}
 	if p.shaper != nil {
 		return p.shaper.Close()

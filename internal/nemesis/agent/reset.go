@@ -2,7 +2,6 @@ package agent
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
@@ -23,6 +22,5 @@ func (r Reset) handle(a *agent, _ uint64) (ResetReply, error) {
 	if !isProxy {
 		return ResetReply{}, errors.New("reset: only link proxies reset connections")
 	}
-	isNamed := func(from, to string) bool { return slices.Contains(r.Pairs, faultspec.Pair{From: from, To: to}) }
-	return ResetReply{b.proxy.Reset(isNamed)}, nil
+	return ResetReply{b.proxy.Reset(r.Pairs)}, nil
 }

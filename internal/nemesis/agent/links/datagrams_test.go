@@ -72,10 +72,10 @@ func expectDatagram(t *testing.T, socket net.PacketConn, want string) string {
 
 func cutFrom(t *testing.T, p *Proxy, node string, send func()) {
 	t.Helper()
-	p.Block(func(from, _ string) bool { return from == node })
+	p.Block([]faultspec.Pair{{From: node, To: "n1"}, {From: node, To: "n2"}})
 	send()
 	eventually(t, "the datagram is dropped", func() bool { return len(p.Held()) == 1 })
-	p.Block(func(string, string) bool { return false })
+	p.Block(nil)
 }
 
 func TestADatagramOfAPeerComesFromTheAddressAtWhichThatIsReached(t *testing.T) {
@@ -117,7 +117,7 @@ func TestAnAnswerReturnsToAnyOtherSocketThroughItsOwnGate(t *testing.T) {
 
 func TestADatagramOfTheSystemIsDelayed(t *testing.T) {
 	n1, n2 := newUDPNodes(t)
-	n2.proxy.ShapeStreams(func(string, string) (faultspec.Shape, bool) { return faultspec.Shape{Delay: window}, true })
+	n2.proxy.ShapeStreams(map[faultspec.Pair]faultspec.Shape{{From: "n1", To: "n2"}: {Delay: window}})
 	began := time.Now()
 	sendTo(t, n1.socket, n2.link.Listen, "late")
 	expectDatagram(t, n2.socket, "late")

@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 var (
-	request = direction{clusters.Client, "n1"}
-	answer  = direction{"n1", clusters.Client}
+	request = faultspec.Pair{From: clusters.Client, To: "n1"}
+	answer  = faultspec.Pair{From: "n1", To: clusters.Client}
 )
 
 // newDoor is a link of clients to n1, without a server behind it.
@@ -94,8 +95,8 @@ func TestALinkOfClientsRefusesWhileItsTargetIsDown(t *testing.T) {
 }
 
 func TestACutLinkOfClientsIsSilentEvenWhileItsTargetIsDown(t *testing.T) {
-	for _, cut := range []direction{request, answer} {
-		t.Run(cut.from, func(t *testing.T) {
+	for _, cut := range []faultspec.Pair{request, answer} {
+		t.Run(cut.From, func(t *testing.T) {
 			f := newDoor(t)
 			eventually(t, "it refuses", f.refuses)
 			f.block(cut)

@@ -28,6 +28,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,7 +48,7 @@ const (
 // Proxy serves the links to one node. Its methods may be called concurrently.
 type Proxy struct {
 	datagram   func(from string, payload []byte)
-	directions map[direction]int // to the index in every gates
+	directions map[faultspec.Pair]int // to the index in every gates, whichever link the bytes take
 	gates      atomic.Pointer[gates]
 	lanes      []atomic.Pointer[lane] // by direction: how it is shaped
 	seed       uint64                 // of the random numbers of shapes
@@ -61,9 +62,6 @@ type Proxy struct {
 	past  []faultspec.Count // by direction, of shapes that are over
 }
 
-// direction is one direction between two nodes, over whichever link bytes take it.
-type direction struct{ from, to string }
-
 // gates are the directions that are cut. They are replaced together, so that no connection sees a partial partition.
 type gates struct {
 	cut  []bool
@@ -74,7 +72,7 @@ type gates struct {
 // Listen opens the links. It calls datagram, which must not block, for each datagram that passes an open gate, with the
 // name of the sender. The seed is for the random numbers of shapes.
 func Listen(served []clusters.Link, seed uint64, datagram func(from string, payload []byte)) (*Proxy, error) {
-	p := &Proxy{datagram: datagram, seed: seed, directions: make(map[direction]int), conns: make(map[*conn]struct{})}
+	p := &Proxy{datagram: datagram, seed: seed, directions: make(map[faultspec.Pair]int), conns: make(map[*conn]struct{})}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	for _, served := range served {
 		l, err := p.open(served)
@@ -111,8 +109,8 @@ func (p *Proxy) open(served clusters.Link) (*link, error) {
 	}
 	l := &link{
 		Link: served, proxy: p, tcp: tcp.(*net.TCPListener), udp: udp.(*net.UDPConn),
-		forward: p.index(direction{served.From, served.To}),
-		reverse: p.index(direction{served.To, served.From}),
+		forward: p.index(faultspec.Pair{From: served.From, To: served.To}),
+		reverse: p.index(faultspec.Pair{From: served.To, To: served.From}),
 	}
 	if served.From == clusters.Client {
 		l.doubt = make(chan struct{}, 1)
@@ -120,7 +118,7 @@ func (p *Proxy) open(served clusters.Link) (*link, error) {
 	return l, nil
 }
 
-func (p *Proxy) index(d direction) int {
+func (p *Proxy) index(d faultspec.Pair) int {
 	i, known := p.directions[d]
 	if !known {
 		i = len(p.directions)
@@ -136,7 +134,7 @@ func (p *Proxy) newGates() *gates {
 
 // Serves reports whether bytes that from sends to to pass through this proxy.
 func (p *Proxy) Serves(from, to string) bool {
-	_, known := p.directions[direction{from, to}]
+	_, known := p.directions[faultspec.Pair{From: from, To: to}]
 	return known
 }
 
@@ -151,14 +149,14 @@ func (p *Proxy) Used() []string {
 	return from
 }
 
-// Block cuts the directions for which cut is true and opens all others, in one step. It returns what the earlier gates
+// Block cuts these directions and opens all others, in one step. It returns what the earlier gates
 // have held back.
-func (p *Proxy) Block(cut func(from, to string) bool) []Held {
+func (p *Proxy) Block(cut []faultspec.Pair) map[faultspec.Pair]uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := p.newGates()
 	for d, i := range p.directions {
-		next.cut[i] = cut(d.from, d.to)
+		next.cut[i] = slices.Contains(cut, d)
 	}
 	before := p.gates.Swap(next)
 	for c := range p.conns {
@@ -168,9 +166,10 @@ func (p *Proxy) Block(cut func(from, to string) bool) []Held {
 	return p.count(before)
 }
 
-// Reset resets each connection that has a direction for which isNamed is true, so that the bytes which a cut holds of
-// it are lost. It returns their number.
-func (p *Proxy) Reset(isNamed func(from, to string) bool) (connections int) {
+// Reset resets each connection that has one of these directions, so that the bytes which a cut holds of it are
+// lost. It returns their number.
+func (p *Proxy) Reset(pairs []faultspec.Pair) (connections int) {
+	isNamed := func(from, to string) bool { return slices.Contains(pairs, faultspec.Pair{From: from, To: to}) }
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.conns {
@@ -182,21 +181,14 @@ func (p *Proxy) Reset(isNamed func(from, to string) bool) (connections int) {
 	return connections
 }
 
-// Held is how much of what From sends to To was held back.
-type Held struct {
-	From, To string
-	Bytes    uint64
-}
+// Held returns how many bytes the present gates have held back so far. Directions with nothing are left out.
+func (p *Proxy) Held() map[faultspec.Pair]uint64 { return p.count(p.gates.Load()) }
 
-// Held returns what the present gates have held back so far, in no particular order. Directions with nothing are left
-// out.
-func (p *Proxy) Held() []Held { return p.count(p.gates.Load()) }
-
-func (p *Proxy) count(g *gates) []Held {
-	var held []Held
+func (p *Proxy) count(g *gates) map[faultspec.Pair]uint64 {
+	held := make(map[faultspec.Pair]uint64)
 	for d, i := range p.directions {
 		if n := g.held[i].Load(); n > 0 {
-			held = append(held, Held{d.from, d.to, n})
+			held[d] = n
 		}
 	}
 	return held

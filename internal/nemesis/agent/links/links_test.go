@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
 var eventually = proctest.Eventually
@@ -67,23 +68,16 @@ func newFixtureAt(t testing.TB, address string) *fixture {
 // held is what was held back, for each sender.
 func (f *fixture) held() map[string]uint64 { return bySender(f.proxy.Held()) }
 
-func bySender(held []Held) map[string]uint64 {
+func bySender(held map[faultspec.Pair]uint64) map[string]uint64 {
 	amounts := make(map[string]uint64)
-	for _, h := range held {
-		amounts[h.From] += h.Bytes
+	for pair, amount := range held {
+		amounts[pair.From] += amount
 	}
 	return amounts
 }
 
-func (f *fixture) block(pairs ...direction) map[string]uint64 {
-	return bySender(f.proxy.Block(func(from, to string) bool {
-		for _, p := range pairs {
-			if p.from == from && p.to == to {
-				return true
-			}
-		}
-		return false
-	}))
+func (f *fixture) block(pairs ...faultspec.Pair) map[string]uint64 {
+	return bySender(f.proxy.Block(pairs))
 }
 
 // inStack reports whether a goroutine is within all of these functions now.
@@ -99,8 +93,8 @@ func inStack(functions ...string) bool {
 }
 
 var (
-	out  = direction{"n1", "n2"}
-	back = direction{"n2", "n1"}
+	out  = faultspec.Pair{From: "n1", To: "n2"}
+	back = faultspec.Pair{From: "n2", To: "n1"}
 )
 
 func (f *fixture) dial(t testing.TB) *net.TCPConn {
@@ -210,7 +204,7 @@ func TestALinkAtAnIPv6AddressIsALinkToo(t *testing.T) {
 }
 
 func TestACutDirectionHoldsBytesWhileTheOtherFlows(t *testing.T) {
-	for name, cut := range map[string]direction{"out": out, "back": back} {
+	for name, cut := range map[string]faultspec.Pair{"out": out, "back": back} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			sender, receiver := f.pair(t)
@@ -223,17 +217,17 @@ func TestACutDirectionHoldsBytesWhileTheOtherFlows(t *testing.T) {
 				t.Errorf("held before anything was cut: %v", held)
 			}
 			write(t, sender, "held 1 ")
-			eventually(t, "the write is held", func() bool { return f.held()[cut.from] > 0 })
+			eventually(t, "the write is held", func() bool { return f.held()[cut.From] > 0 })
 			expectSilence(t, receiver)
 			write(t, sender, "held 2 ")
 			write(t, receiver, "the other direction")
 			expect(t, sender, "the other direction")
 			expectSilence(t, receiver)
-			if held := f.held(); held[cut.from] != 7 || held[cut.to] != 0 {
-				t.Errorf("held %v, want the 7 bytes of the first write of %s only", held, cut.from)
+			if held := f.held(); held[cut.From] != 7 || held[cut.To] != 0 {
+				t.Errorf("held %v, want the 7 bytes of the first write of %s only", held, cut.From)
 			}
 			held := f.block()
-			if held[cut.from] != 7 {
+			if held[cut.From] != 7 {
 				t.Errorf("the heal reports %v held", held)
 			}
 			expect(t, receiver, "held 1 held 2 ")
@@ -307,7 +301,7 @@ func TestNoBytePassesOnceBlockHasReturned(t *testing.T) {
 }
 
 func TestAConnectionOpenedDuringACutWaitsForTheHeal(t *testing.T) {
-	for name, cut := range map[string]direction{"out": out, "back": back} {
+	for name, cut := range map[string]faultspec.Pair{"out": out, "back": back} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t)
 			f.block(cut)
@@ -318,7 +312,7 @@ func TestAConnectionOpenedDuringACutWaitsForTheHeal(t *testing.T) {
 				_ = c.Close()
 				t.Fatal("the target was reached though the handshake cannot complete")
 			}
-			eventually(t, "the handshake is counted", func() bool { return f.held()[cut.from] > 0 })
+			eventually(t, "the handshake is counted", func() bool { return f.held()[cut.From] > 0 })
 			f.block()
 			expect(t, f.accept(t), "hello")
 		})
@@ -432,7 +426,7 @@ func TestNothingIsLostOrReorderedByCutsAndHeals(t *testing.T) {
 	f := newFixture(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		seed := rapid.Uint64().Draw(rt, "seed")
-		cuts := rapid.SliceOfN(rapid.SampledFrom([][]direction{{}, {out}, {back}, {out, back}}), 1, 6).Draw(rt, "cuts")
+		cuts := rapid.SliceOfN(rapid.SampledFrom([][]faultspec.Pair{{}, {out}, {back}, {out, back}}), 1, 6).Draw(rt, "cuts")
 		client, target := f.pair(t)
 		sum := func(label uint64) []byte {
 			data := make([]byte, 200<<10)

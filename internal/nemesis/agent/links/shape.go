@@ -37,12 +37,12 @@ type lane struct {
 
 // ShapeStreams replaces the shapes of all directions. Where a shape ends or changes, everything in transit arrives at
 // once. A shape that stays the same continues. Shapes cannot duplicate or reorder, since a stream has one order.
-func (p *Proxy) ShapeStreams(shape func(from, to string) (faultspec.Shape, bool)) {
+func (p *Proxy) ShapeStreams(shapes map[faultspec.Pair]faultspec.Shape) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for d, i := range p.directions {
 		before := p.lanes[i].Load()
-		want, shaped := shape(d.from, d.to)
+		want, shaped := shapes[d]
 		if before != nil && shaped && before.shape == want {
 			continue
 		}
@@ -63,25 +63,18 @@ func (p *Proxy) ShapeStreams(shape func(from, to string) (faultspec.Shape, bool)
 	}
 }
 
-// Shaped is what was done to what From sends to To, over this proxy's links. A chunk of a stream
-// counts as a packet.
-type Shaped struct {
-	From, To string
-	Count    faultspec.Count
-}
-
-// Counts returns what was done to each direction that was ever shaped, in no particular order.
-func (p *Proxy) Counts() []Shaped {
+// Counts returns what was done to each direction that was ever shaped. A chunk of a stream counts as a packet.
+func (p *Proxy) Counts() map[faultspec.Pair]faultspec.Count {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var shaped []Shaped
+	shaped := make(map[faultspec.Pair]faultspec.Count)
 	for d, i := range p.directions {
 		count := p.past[i]
 		if l := p.lanes[i].Load(); l != nil {
 			count = l.counted()
 		}
 		if count != (faultspec.Count{}) {
-			shaped = append(shaped, Shaped{d.from, d.to, count})
+			shaped[d] = count
 		}
 	}
 	return shaped

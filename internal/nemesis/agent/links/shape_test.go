@@ -15,23 +15,16 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
-func (f *fixture) shape(d direction, shape faultspec.Shape) {
-	f.proxy.ShapeStreams(func(from, to string) (faultspec.Shape, bool) {
-		return shape, direction{from, to} == d
-	})
+func (f *fixture) shape(d faultspec.Pair, shape faultspec.Shape) {
+	f.proxy.ShapeStreams(map[faultspec.Pair]faultspec.Shape{d: shape})
 }
 
 func (f *fixture) heal() {
-	f.proxy.ShapeStreams(func(string, string) (faultspec.Shape, bool) { return faultspec.Shape{}, false })
+	f.proxy.ShapeStreams(nil)
 }
 
-func (f *fixture) count(d direction) faultspec.Count {
-	for _, shaped := range f.proxy.Counts() {
-		if (direction{shaped.From, shaped.To}) == d {
-			return shaped.Count
-		}
-	}
-	return faultspec.Count{}
+func (f *fixture) count(d faultspec.Pair) faultspec.Count {
+	return f.proxy.Counts()[d]
 }
 
 // sends writes, and returns how long it took to arrive.
