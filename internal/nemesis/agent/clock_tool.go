@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
@@ -46,18 +47,20 @@ func (c *Clock) validate() error {
 	if err := validateName("process", c.Process); err != nil {
 		return err
 	}
-	if len(c.Layers) > maxClockLayers {
-		return fmt.Errorf("clock: %d layers, want at most %d", len(c.Layers), maxClockLayers)
+	return validateLayers("clock", lists.Map(c.Layers, func(layer faultspec.ClockLayer) string { return layer.ID }))
+}
+
+func validateLayers(clock string, ids []string) error {
+	if len(ids) > maxClockLayers {
+		return fmt.Errorf("%s: %d layers, want at most %d", clock, len(ids), maxClockLayers)
 	}
-	seen := make(map[string]bool)
-	for _, layer := range c.Layers {
-		if err := validateName("layer", layer.ID); err != nil {
+	for i, id := range ids {
+		if err := validateName("layer", id); err != nil {
 			return err
 		}
-		if seen[layer.ID] {
-			return fmt.Errorf("clock: two layers with the ID %q", layer.ID)
+		if slices.Contains(ids[:i], id) {
+			return fmt.Errorf("%s: two layers with the ID %q", clock, id)
 		}
-		seen[layer.ID] = true
 	}
 	return nil
 }

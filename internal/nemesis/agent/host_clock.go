@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
@@ -47,23 +48,12 @@ type HostClocksReply struct {
 }
 
 func (h *HostClocks) validate() error {
-	if len(h.Layers) > maxClockLayers {
-		return fmt.Errorf("host clock: %d layers, want at most %d", len(h.Layers), maxClockLayers)
-	}
-	seen := make(map[string]bool)
 	for _, layer := range h.Layers {
-		if err := validateName("layer", layer.ID); err != nil {
-			return err
-		}
-		if seen[layer.ID] {
-			return fmt.Errorf("host clock: two layers with the ID %q", layer.ID)
-		}
-		seen[layer.ID] = true
 		if math.IsNaN(layer.Rate) || layer.Rate < minHostRate || layer.Rate > maxHostRate {
 			return fmt.Errorf("host clock: rate %v, want %v to %v", layer.Rate, minHostRate, maxHostRate)
 		}
 	}
-	return nil
+	return validateLayers("host clock", lists.Map(h.Layers, func(layer HostClockLayer) string { return layer.ID }))
 }
 
 // machineClock is the clock of a machine. Its rate is one second per second, apart from the correction by NTP.
@@ -101,17 +91,23 @@ type Untouched struct {
 	Pace  HostPace      `json:"pace"`
 }
 
-// compare returns how far a clock is ahead of the original one, and its relative rate.
-func (u Untouched) compare(clock machineClock) (ahead time.Duration, rate float64, err error) {
+// stateOf returns the present state of a clock.
+func stateOf(clock machineClock) (Untouched, error) {
 	wall, raw, err := clock.read()
 	if err != nil {
-		return 0, 0, fmt.Errorf("read the machine's clock: %w", err)
+		return Untouched{}, fmt.Errorf("read the machine's clock: %w", err)
 	}
 	pace, err := clock.pace()
 	if err != nil {
-		return 0, 0, fmt.Errorf("read the rate of the machine's clock: %w", err)
+		return Untouched{}, fmt.Errorf("read the rate of the machine's clock: %w", err)
 	}
-	return wall - raw - u.Ahead, pace.rate() / u.Pace.rate(), nil
+	return Untouched{Ahead: wall - raw, Pace: pace}, nil
+}
+
+// compare returns how far a clock is ahead of the original one, and its relative rate.
+func (u Untouched) compare(clock machineClock) (ahead time.Duration, rate float64, err error) {
+	now, err := stateOf(clock)
+	return now.Ahead - u.Ahead, now.Pace.rate() / u.Pace.rate(), err
 }
 
 // restore restores a clock.
@@ -197,15 +193,10 @@ func (t *hostClockTool) set(r HostClocks) (HostClocksReply, error) {
 
 // begin records the original clock, before the first change.
 func (t *hostClockTool) begin() error {
-	wall, raw, err := t.clock.read()
+	untouched, err := stateOf(t.clock)
 	if err != nil {
-		return fmt.Errorf("read the machine's clock: %w", err)
+		return err
 	}
-	pace, err := t.clock.pace()
-	if err != nil {
-		return fmt.Errorf("read the rate of the machine's clock: %w", err)
-	}
-	untouched := Untouched{Ahead: wall - raw, Pace: pace}
 	if err := t.journal.begin(hostClockKey, Undo{HostClock: &untouched}); err != nil {
 		return err
 	}
