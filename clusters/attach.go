@@ -38,16 +38,18 @@ type Sessions struct {
 }
 
 // Session ends an attached program. Its owner embeds it.
-type Session struct {
-	sessions *Sessions
-	once     sync.Once
-	end      func() error
-	err      error
-}
+type Session struct{ close func() error }
 
 // Add returns a session that calls end when it is closed.
 func (s *Sessions) Add(end func() error) *Session {
-	session := &Session{sessions: s, end: end}
+	session := new(Session)
+	session.close = sync.OnceValue(func() error {
+		err := end()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.open, session)
+		return err
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.open == nil {
@@ -70,15 +72,7 @@ func (s *Sessions) Close() error {
 }
 
 // Close ends the program. Further calls return the same error.
-func (s *Session) Close() error {
-	s.once.Do(func() {
-		s.err = s.end()
-		s.sessions.mu.Lock()
-		defer s.sessions.mu.Unlock()
-		delete(s.sessions.open, s)
-	})
-	return s.err
-}
+func (s *Session) Close() error { return s.close() }
 
 // WithStderr adds the end of a program's standard error to an error.
 func WithStderr(err error, stderr string) error {
