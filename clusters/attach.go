@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // What implementations of [Host] have in common.
@@ -64,11 +66,7 @@ func (s *Sessions) Close() error {
 	s.mu.Lock()
 	open := slices.Collect(maps.Keys(s.open))
 	s.mu.Unlock()
-	var problems []error
-	for _, session := range open {
-		problems = append(problems, session.Close())
-	}
-	return errors.Join(problems...)
+	return errors.Join(lists.Map(open, (*Session).Close)...)
 }
 
 // Close ends the program. Further calls return the same error.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -101,13 +100,7 @@ func (n *Nemesis) pending(planned Planned, err error) (nodes []string, stalled b
 func (n *Nemesis) HealAll(ctx context.Context) error {
 	var problems []error
 	for _, steps := range n.healRounds() {
-		round := make([]error, len(steps))
-		var healing sync.WaitGroup
-		for i, planned := range steps {
-			healing.Go(func() { round[i] = n.heal(ctx, planned, nil) })
-		}
-		healing.Wait()
-		problems = append(problems, round...)
+		problems = append(problems, each.Do(steps, func(planned Planned) error { return n.heal(ctx, planned, nil) }))
 	}
 	return errors.Join(append(problems, n.verifyHealed(ctx))...)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
@@ -175,11 +176,7 @@ func (l *layers[V, R]) find(step int) int {
 }
 
 func (l *layers[V, R]) all() []V {
-	all := make([]V, len(l.steps))
-	for i, one := range l.steps {
-		all[i] = one.what
-	}
-	return all
+	return lists.Map(l.steps, func(one layer[V]) V { return one.what })
 }
 
 // onEachUp is onEach for the nodes of a step whose process runs. It leaves out nodes that another step keeps down,

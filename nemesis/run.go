@@ -179,11 +179,8 @@ func (n *Nemesis) Perform(step Step, listen func(histories.Event)) (end func()) 
 
 // awaitRecovery returns when every node serves and has caught up, or when ctx ends.
 func (n *Nemesis) awaitRecovery(ctx context.Context) {
-	var nodes sync.WaitGroup
-	for _, node := range n.config.Nodes {
-		nodes.Go(func() { _ = n.config.Ready(ctx, node) }) // the checks at the end of the run report the error
-	}
-	nodes.Wait()
+	// The checks at the end of the run report the error.
+	_ = each.Do(n.config.Nodes, func(node string) error { return n.config.Ready(ctx, node) })
 	if n.config.CatchUp != nil {
 		n.config.CatchUp(ctx)
 	}

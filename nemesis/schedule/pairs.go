@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
@@ -48,9 +49,5 @@ func DescribePairs(pairs []faultspec.Pair) string {
 
 // PairNames returns pairs as the parameter pairs of a fault has them: n1>n2.
 func PairNames(pairs []faultspec.Pair) []string {
-	names := make([]string, len(pairs))
-	for i, pair := range pairs {
-		names[i] = pair.From + ">" + pair.To
-	}
-	return names
+	return lists.Map(pairs, func(pair faultspec.Pair) string { return pair.From + ">" + pair.To })
 }

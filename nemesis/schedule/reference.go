@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // This file derives from the descriptions of the faults where each one works, and which assumptions it breaks.
@@ -72,9 +74,7 @@ func (a About) mechanisms(kind int) string {
 		if m.needs != "" {
 			cell += " (" + m.needs + ")"
 		}
-		if !slices.Contains(cells, cell) {
-			cells = append(cells, cell)
-		}
+		cells = lists.AppendNew(cells, cell)
 	}
 	return strings.Join(cells, "; ")
 }
@@ -126,8 +126,7 @@ func (a About) breaches(property func(Params) Assumption) []Breach {
 // losingFaults returns the faults that lose what was not synced, each with the choices for which it does not.
 func losingFaults() string {
 	var names []string
-	for _, fault := range registry {
-		about := fault.About()
+	for _, about := range descriptions {
 		var except []string
 		variants := about.variants()
 		for _, v := range variants {

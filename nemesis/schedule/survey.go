@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
@@ -65,9 +66,7 @@ func (s Survey) Support(about About, params Params) Support {
 			return Support{Why: abridge(why), Lack: lack}
 		}
 		for _, mechanism := range slices.Sorted(maps.Keys(mechanisms)) {
-			if !slices.Contains(how, mechanism) {
-				how = append(how, mechanism)
-			}
+			how = lists.AppendNew(how, mechanism)
 		}
 	}
 	return Support{Works: true, How: strings.Join(how, ", ")}
@@ -166,8 +165,7 @@ type FaultSupport struct {
 // All returns the support for every fault. A choice of a parameter has a line of its own if it needs other abilities.
 func (s Survey) All() []FaultSupport {
 	var all []FaultSupport
-	for _, fault := range registry {
-		about := fault.About()
+	for _, about := range descriptions {
 		seen := make(map[string]bool)
 		for _, variant := range about.variants() {
 			needs := strings.Join(optional(about.Needs, variant.params), " ")

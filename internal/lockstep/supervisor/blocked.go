@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
@@ -173,12 +174,7 @@ func (s *supervisor) settle() {
 	}
 	// A thread may wake one that was examined before it, so one pass without a change is not enough for several.
 	for quietPasses := 0; !s.hasEnded; {
-		var all []*thread
-		for _, t := range s.threads {
-			if t.state == blocked {
-				all = append(all, t)
-			}
-		}
+		all := lists.Filter(s.threads, func(t *thread) bool { return t.state == blocked })
 		if quietPasses >= min(len(all), 2) {
 			return
 		}

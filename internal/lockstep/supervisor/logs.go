@@ -120,7 +120,7 @@ func (s *supervisor) hostOf(p *process) string {
 		if at < 0 || s.processes[at].isDying {
 			break
 		}
-		pid = int(s.processes[at].threads[0].File("status").Number("PPid", 10))
+		pid = s.processes[at].parentID()
 	}
 	return ""
 }

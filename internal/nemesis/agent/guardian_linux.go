@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/procstat"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
@@ -173,11 +174,7 @@ func (u Undo) revert() error {
 	case u.Remedy != nil:
 		return u.Remedy.revert()
 	case u.Tables != nil:
-		var problems []error
-		for _, name := range *u.Tables {
-			problems = append(problems, tables.Remove(name))
-		}
-		return errors.Join(problems...)
+		return errors.Join(lists.Map(*u.Tables, tables.Remove)...)
 	}
 	return nil
 }

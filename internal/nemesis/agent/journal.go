@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
@@ -230,11 +231,7 @@ func readJournal(in io.Reader) ([]Undo, error) {
 	}
 	numbers := slices.Sorted(maps.Keys(undos))
 	slices.Reverse(numbers)
-	left := make([]Undo, len(numbers))
-	for i, number := range numbers {
-		left[i] = undos[number]
-	}
-	return left, problems.err()
+	return lists.Map(numbers, func(number int) Undo { return undos[number] }), problems.err()
 }
 
 // skipLine reads to the end of a line.

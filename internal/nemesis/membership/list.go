@@ -26,13 +26,7 @@ func memberOf(list []clusters.Member, node string) (clusters.Member, bool) {
 }
 
 func votersIn(list []clusters.Member) int {
-	n := 0
-	for _, m := range list {
-		if m.Voter {
-			n++
-		}
-	}
-	return n
+	return len(lists.Filter(list, func(m clusters.Member) bool { return m.Voter }))
 }
 
 // Describe lists members for people.

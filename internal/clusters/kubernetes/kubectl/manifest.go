@@ -3,6 +3,7 @@ package kubectl
 import (
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/owner"
 )
 
@@ -48,11 +49,7 @@ func Restricted() Object {
 
 // literal protects the command of a container from the kubelet, which expands $(NAME) and $$ in it.
 func literal(argv ...string) []string {
-	escaped := make([]string, len(argv))
-	for i, word := range argv {
-		escaped[i] = strings.ReplaceAll(word, "$", "$$")
-	}
-	return escaped
+	return lists.Map(argv, func(word string) string { return strings.ReplaceAll(word, "$", "$$") })
 }
 
 // Container returns a restricted container that runs a command and mounts the [Volume].

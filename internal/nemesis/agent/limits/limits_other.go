@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 var errOnlyLinux = fmt.Errorf("limits work only on Linux, this is %s: %w", runtime.GOOS, errors.ErrUnsupported)
@@ -36,9 +38,5 @@ func Revert(Undo) error { return nil }
 
 // Survey returns that no resource can be limited here.
 func Survey(string) []Ability {
-	abilities := make([]Ability, len(Resources))
-	for i, resource := range Resources {
-		abilities[i] = Ability{Resource: resource, Why: errOnlyLinux.Error()}
-	}
-	return abilities
+	return lists.Map(Resources, func(r Resource) Ability { return Ability{Resource: r, Why: errOnlyLinux.Error()} })
 }

@@ -34,6 +34,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
@@ -197,10 +198,7 @@ func (p *Proxy) count(g *gates) map[faultspec.Pair]uint64 {
 // Close ends all links and connections and waits until nothing of the proxy is left.
 func (p *Proxy) Close() error {
 	p.cancel()
-	var problems []error
-	for _, l := range p.links {
-		problems = append(problems, l.close())
-	}
+	problems := lists.Map(p.links, (*link).close)
 	p.mu.Lock()
 	for c := range p.conns {
 		c.reset()
