@@ -27,6 +27,9 @@ class Handler(BaseHTTPRequestHandler):
             file.flush()
             os.fsync(file.fileno())
         os.rename(temporary, "data" + self.path)
+        directory = os.open("data", os.O_RDONLY)
+        os.fsync(directory)
+        os.close(directory)
         if "JOURNAL" in os.environ:
             with open(os.environ["JOURNAL"], "a") as journal:
                 print(self.path, file=journal)
