@@ -228,15 +228,15 @@ func (h *host) keepalive() {
 // checkAlive sends a keepalive and reports whether the connection is alive. The response may wait
 // behind a file transfer: a host that sends any data is not frozen.
 func (h *host) checkAlive() bool {
-	answered := make(chan error, 1)
-	go func() { answered <- h.ping() }() // received below, or ends with the connection
+	answered := make(chan bool, 1)
+	go func() { answered <- h.ping() == nil }() // received below, or ends with the connection
 	for wait := keepaliveLimit; wait > 0; wait = keepaliveLimit - h.client.conn.silence() {
 		select {
 		case <-h.quit:
 			<-answered // the goroutine that closed quit also closes the connection
 			return false
-		case err := <-answered:
-			return err == nil
+		case isAlive := <-answered:
+			return isAlive
 		case <-time.After(wait):
 		}
 	}
