@@ -47,7 +47,7 @@ func run(ctx context.Context, dir string) (met bool, err error) {
 	for _, file := range flag.Args() {
 		fmt.Println(file)
 		problems = append(problems, show(ctx, ".", "go", "run", "./ci/bench/supervised", "-seeds", "3", newer.program,
-			"--system", file, "--nodes", "3", "--rate", "50", "--time-limit", "6s"))
+			"--system", file, "--nodes", "3", "--rate", "50", "--time-limit", "6s", "--min-ok", "10"))
 	}
 	return met, errors.Join(problems...)
 }
