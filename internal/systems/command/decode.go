@@ -19,7 +19,7 @@ func decode(data []byte) any {
 var decoders = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
 
 // decodeJSON returns the first value in data, with each number as a [json.Number]. A [json.Decoder] gives the same
-// result, but needs reflection for such numbers, and takes three times as long.
+// result, but needs reflection for such numbers, which makes it slower.
 func decodeJSON(data []byte) (any, error) {
 	decoder := decoders.Get().(*jsontext.Decoder)
 	defer decoders.Put(decoder)
