@@ -25,7 +25,10 @@ func TestThirdPartySystemsAreValidUnderFaults(t *testing.T) {
 		"dragonboat":     {"--system=dragonboat", members},
 
 		"etcd's watches": {"--system=etcd", "--workload=watch", "--time-limit=10s"},
-		"etcd's locks":   {"--system=etcd", "--workload=lock"},
+		"etcd's locks": {
+			"--system=etcd", "--workload=lock",
+			"--min-ok=20", // Clients wait for each other's locks, so a busy machine may complete fewer than 100 operations.
+		},
 		"etcd's members": {
 			"--system=etcd", "--workload=members-register", "--nemesis=remove,transfer", "--time-limit=15s",
 			"--known=shipped", // any request can make a member panic during its removal: etcd issue 21966
