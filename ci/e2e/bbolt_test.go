@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -64,6 +65,31 @@ func TestOnlyAPartlyCreatedDatabaseIsTheOpenBugOfBbolt(t *testing.T) {
 	} {
 		if _, output := open(c.content, "open"); strings.Contains(output, "bbolt-567") != c.isKnown {
 			t.Errorf("%s: the output is %q", name, output)
+		}
+	}
+}
+
+// Each round kills n2 before its second fsync, which is usually that of a meta page, and cuts the power at the first
+// fsync of the next process.
+func TestAKillAndAPowerFailureDestroyTheLogOfBboltUnlessThatBugIsKnown(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const step = "  - {at: %dms, duration: 100ms, fault: kill-at, target: n2, params: {fsyncs: '%d', lost: %s}}\n"
+	var steps strings.Builder
+	for at := 1000; at < 11000; at += 500 {
+		fmt.Fprintf(&steps, step, at, 2, "none")
+		fmt.Fprintf(&steps, step, at+10, 1, "pages")
+	}
+	schedule := filepath.Join(t.TempDir(), "faults.yaml")
+	write(t, schedule, "steps:\n"+steps.String())
+	args := []string{
+		"run", "--system=hashicorp-raft", "--system-version=v1.8.0", "--cluster=virtual", "--nodes=3", "--seed=3",
+		"--rate=100", "--time-limit=12s", "--schedule=" + schedule,
+	}
+	for want, more := range [][]string{0: {"--known=shipped"}, 1: nil} {
+		c := newChecker(t, slices.Concat(args, more)...)
+		if status := c.run(t); status != want {
+			t.Errorf("with the flags %q: exit status %d, want %d\n%s", more, status, want, c.out.String())
 		}
 	}
 }

@@ -3,6 +3,8 @@ bbolt-567: # a node whose first start was interrupted before its first entry nev
   file: api.go
   old: "if lastIndex > 0 {\n\t\tif err = logs.GetLog"
   new: "if lastIndex > 0 || currentTerm > 0 {\n\t\tif err = logs.GetLog"
+bbolt-inherited-meta: # a restarted node forgets the last entry of its log
+  {file: api.go, old: "r.setLastLog(lastLog.Index, lastLog.Term)", new: "r.setLastLog(max(lastLog.Index, 1)-1, lastLog.Term)"}
 bbolt-unsynced-meta: # a follower goes on after a failed append, so it later lacks the entries that it takes for stored
   file: raft.go
   old: "if err := r.logs.StoreLogs(newEntries); err != nil {"

@@ -9,7 +9,7 @@
 // A cause that would do lasting damage is recognized just before the damage happens. If the test has listed it in
 // [Variable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer or
 // wrong state has to be excused. The other causes only delay the cluster or affect one read, and are logged for as long
-// as they last.
+// as they last. If no hook can recognize a cause, its hook avoids the bug in a test that has listed it.
 //
 // To add a cause, write its condition in the directory _hooks and its edits in packages.go. It also needs an entry in
 // internal/findings/known/shipped, a row in ci/regress/README.md, and a similar new bug in ci/lookalikes/edits.yaml,

@@ -182,6 +182,9 @@ var bbolt = Package{
 			edit.Around("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedMeta").In("writeMeta"),
 			edit.Around("tx.go", "fdatasync(tx.db)", "tx.db.capsizeBug.syncedPages").In("write"),
 		}},
+		{"bbolt-inherited-meta", anything, []edit.Edit{
+			edit.AtEntry("tx.go", "write", "if err := tx.db.capsizeSyncsInherited(); err != nil { return err }").Returning(),
+		}},
 		{"bbolt-567", Crash | Outage, []edit.Edit{edit.Before("db.go", "db.file.Stat()", "db.capsizeOpens()").In("Open")}},
 	},
 }

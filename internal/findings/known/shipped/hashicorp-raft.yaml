@@ -17,4 +17,5 @@ known:
   - {name: 'hashicorp/raft, a repaired log that was not synced', kind: outage, cause: hashicorp-raft-unsynced-repair}
   - {name: 'hashicorp/raft, a stale read after VerifyLeader', kind: stale-read, cause: hashicorp-raft-verify-leader}
   - {name: 'bbolt, pages that are reused after a failed sync', kind: outage, cause: bbolt-unsynced-meta}
+  - {name: 'bbolt, pages that are reused after a kill', kind: outage, cause: bbolt-inherited-meta}
   - {name: 'bbolt 567, a database whose creation was interrupted', kind: outage, cause: bbolt-567}

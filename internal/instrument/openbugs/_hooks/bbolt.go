@@ -6,6 +6,8 @@ import "encoding/binary"
 type capsizeMeta struct {
 	cause      capsizeCause
 	isUnsynced bool
+	// hasSyncedInherited is true once the hook has synced what earlier processes have written.
+	hasSyncedInherited bool
 }
 
 // syncedMeta passes on the result of syncing a new meta page. After an error bbolt still reads that page from its
@@ -22,6 +24,19 @@ func (m *capsizeMeta) syncedPages(err error) error {
 	if m.isUnsynced {
 		m.cause.strikes("bbolt-unsynced-meta")
 	}
+	return err
+}
+
+// capsizeSyncsInherited syncs the file before the first transaction of a process, if the test knows the bug. The last
+// process may have been killed before it synced its meta page, in which case the transaction would overwrite pages to
+// which the durable meta page refers. No process can tell whether that has happened, so the bug is avoided instead of
+// recognized, and nothing is excused.
+func (db *DB) capsizeSyncsInherited() error {
+	if db.capsizeBug.hasSyncedInherited || db.NoSync || !capsizeIsKnown("bbolt-inherited-meta") {
+		return nil
+	}
+	err := fdatasync(db)
+	db.capsizeBug.hasSyncedInherited = err == nil
 	return err
 }
 
