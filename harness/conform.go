@@ -219,8 +219,8 @@ func (r *run) conform(
 	}
 	return conform.Check(ctx, conform.Target{
 		Model:  model,
-		System: d.System, Cluster: d.Cluster, Serves: d.Phases.Starter.Serves, Status: status, Linked: d.Controller.Linked,
-		Limit:     r.plan.ReadyLimit,
+		System: d.System, Cluster: d.Cluster, Status: status, Linked: d.Controller.Linked,
+		Serves: d.Phases.Starter.AllServe, Limit: r.plan.ReadyLimit,
 		Workloads: described, Deletes: r.plan.canDelete(), Groups: r.plan.system.groups, Storage: storage, Try: d.Try,
 		Described: r.plan.HasSystemFile(), AmbiguousFollowers: d.Phases.Env.Followers.Get().Ambiguous,
 		Swapless: r.plan.isSwapless(),

@@ -27,7 +27,7 @@ func TestANodeThatIsDownMustNotBeReady(t *testing.T) {
 		s := newStore(t, "")
 		b := &bench{
 			System: asked{ready: func() error { return whileDown }}, Cluster: s, Try: s.try,
-			Limit: time.Minute, Serves: func(context.Context, string) error { return nil }}
+			Limit: time.Minute, Serves: func(context.Context) (string, error) { return "", nil }}
 		if outcome, seen := readiness(t.Context(), b); outcome != want {
 			t.Errorf("%s, want %s: %s", outcome, want, seen)
 		}

@@ -32,8 +32,8 @@ type Target struct {
 	Status func(ctx context.Context, node string) (histories.Status, error)
 	// Linked reports whether a node has connected to another through a link, which partitions cut.
 	Linked func(ctx context.Context) (bool, error)
-	// Serves waits until a node has served a write and a read.
-	Serves func(ctx context.Context, node string) error
+	// Serves waits until the cluster serves a write and a read at every node. After an error it names a node that does not.
+	Serves func(ctx context.Context) (node string, err error)
 	Limit  time.Duration // for a node to serve requests after its start
 	// Workloads are those whose operations the adapter describes, besides reads, writes and compare-and-swaps.
 	Workloads []workloads.Workload
@@ -262,17 +262,15 @@ func retry(ctx context.Context, test func() (Outcome, string, error)) (Outcome, 
 func (b *bench) waitReady(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, b.Limit)
 	defer cancel()
-	for _, node := range b.Cluster.Nodes() {
-		if err := b.Serves(limited, node); err != nil {
-			b.isSilent = true
-			if limited.Err() != nil {
-				err = fmt.Errorf("after %s (%s): %w", b.Limit, stall.ReadyLimitKey, err)
-			}
-			return fmt.Errorf("%w%s", err, b.lastWords(ctx, node))
-		}
+	node, err := b.Serves(limited)
+	b.isSilent = err != nil
+	if err == nil {
+		return nil
 	}
-	b.isSilent = false
-	return nil
+	if limited.Err() != nil {
+		err = fmt.Errorf("after %s (%s): %w", b.Limit, stall.ReadyLimitKey, err)
+	}
+	return fmt.Errorf("%w%s", err, b.lastWords(ctx, node))
 }
 
 func result(outcome Outcome, format string, args ...any) (Outcome, string) {

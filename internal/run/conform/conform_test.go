@@ -353,12 +353,17 @@ func check(t *testing.T, bug string) map[string]Finding {
 	findings, err := Check(context.Background(), Target{
 		System: system, Cluster: s, Try: s.try, Status: system.status, Limit: 5 * time.Second,
 		Linked: func(context.Context) (bool, error) { return bug != "goes around its links", nil },
-		Serves: func(ctx context.Context, node string) error {
-			kv, err := system.Open(s, node)
-			if err == nil {
-				_, err = kv.Put(ctx, "ready", 1)
+		Serves: func(ctx context.Context) (string, error) {
+			for _, node := range s.Nodes() {
+				kv, err := system.Open(s, node)
+				if err == nil {
+					_, err = kv.Put(ctx, "ready", 1)
+				}
+				if err != nil {
+					return node, err
+				}
 			}
-			return err
+			return "", nil
 		},
 	}, report)
 	if err != nil {
@@ -423,7 +428,7 @@ func TestEachBugBreaksItsGuarantee(t *testing.T) {
 
 func TestAnElectionBeforeTheLeaderIsKilledIsAwaited(t *testing.T) {
 	s, asked := newStore(t, ""), 0
-	serves := func(context.Context, string) error { return nil }
+	serves := func(context.Context) (string, error) { return "", nil }
 	status := func(_ context.Context, node string) (histories.Status, error) {
 		if asked++; asked <= len(s.nodes) {
 			return histories.Status{Role: "candidate", Term: 1}, nil

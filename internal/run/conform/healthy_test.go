@@ -53,7 +53,7 @@ func guardedBench(t *testing.T, refuse func(node string) error) *bench {
 	}
 	return &bench{
 		System: guarded{system, refuse}, Cluster: newStore(t, ""), Limit: time.Minute,
-		Serves: func(context.Context, string) error { return nil },
+		Serves: func(context.Context) (string, error) { return "", nil },
 	}
 }
 

@@ -47,7 +47,7 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 	}
 	target := Target{
 		System: changeable{System: system, list: list}, Cluster: s, Described: true,
-		Serves: func(context.Context, string) error { return nil },
+		Serves: func(context.Context) (string, error) { return "", nil },
 		Status: func(ctx context.Context, node string) (histories.Status, error) {
 			return systems.CapabilitiesOf(system).Status(ctx, s, node)
 		},

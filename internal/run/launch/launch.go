@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -191,6 +192,33 @@ const (
 // Serves waits until a node has served a write and a read. An open port, or a health page that returns OK, does not
 // prove that. A follower may refuse requests while another node serves them. Serves is safe for concurrent use.
 func (s *Starter) Serves(ctx context.Context, node string) error {
+	_, err := s.servesOrRefuses(ctx, node)
+	return err
+}
+
+// AllServe is like [Starter.Serves] for all nodes at once, but also waits until one of them has served instead of
+// refusing, because all nodes refuse during an election. After an error it names the first node that is not ready.
+func (s *Starter) AllServe(ctx context.Context) (node string, err error) {
+	type result struct {
+		hasServed bool
+		err       error
+	}
+	for {
+		results := clock.Map(ctx, s.Clock, s.Nodes, func(ctx context.Context, node string) (r result) {
+			r.hasServed, r.err = s.servesOrRefuses(ctx, node)
+			return r
+		})
+		if i := slices.IndexFunc(results, func(r result) bool { return r.err != nil }); i >= 0 {
+			return s.Nodes[i], results[i].err
+		}
+		if slices.ContainsFunc(results, func(r result) bool { return r.hasServed }) {
+			return "", nil
+		}
+	}
+}
+
+// servesOrRefuses waits until a node is ready. hasServed is false for a node that is taken for a follower that refuses.
+func (s *Starter) servesOrRefuses(ctx context.Context, node string) (hasServed bool, err error) {
 	// The node starts meanwhile, so half of its time is still enough for the requests.
 	s.WaitUntil(ctx, s.ReadyLimit/2, func() bool { return !s.holdsProbes.Load() })
 	open := s.Requests.NewClient()
@@ -202,7 +230,7 @@ func (s *Starter) Serves(ctx context.Context, node string) error {
 	for pause := MinPause; ; pause = min(2*pause, maxPause) {
 		client, err := open.Of(node)
 		if err != nil {
-			return err
+			return false, err
 		}
 		err = open.Try(ctx, client.KV, s.Requests.WriteAndRead)
 		if s.Can.ClientPrograms && errors.Is(err, probe.ErrNoAnswer) {
@@ -227,20 +255,20 @@ func (s *Starter) Serves(ctx context.Context, node string) error {
 			if s.AfterServing != nil {
 				s.AfterServing(ctx, node)
 			}
-			return nil
+			return err == nil, nil
 		}
 		if last == nil || ctx.Err() == nil {
 			// The error of a canceled try explains nothing, so it does not replace an earlier one.
 			last = err
 		}
 		if errors.Is(last, requests.ErrUnfit) {
-			return last
+			return false, last
 		}
 		if errors.Is(last, errors.ErrUnsupported) {
-			return fmt.Errorf("%s does not support a request of the workload %s: %w", node, s.Workload.Name(), last)
+			return false, fmt.Errorf("%s does not support a request of the workload %s: %w", node, s.Workload.Name(), last)
 		}
 		if !s.Sleep(ctx, pause) {
-			return notServing(node, last, ctx.Err())
+			return false, notServing(node, last, ctx.Err())
 		}
 	}
 }

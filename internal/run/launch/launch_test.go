@@ -120,6 +120,37 @@ func TestAFollowerMayRefuse(t *testing.T) {
 	}
 }
 
+func TestAClusterInWhichAllNodesRefuseServesOnlyAfterItsElection(t *testing.T) {
+	const limit = 10 * time.Second
+	for _, election := range []time.Duration{0, 3500 * time.Millisecond, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			var hasLeader atomic.Bool
+			r := newStarter(probe.System{Adapter: puts{put: func(context.Context) error {
+				if time.Since(began) >= election && !hasLeader.Swap(true) {
+					return nil
+				}
+				return &histories.NotLeader{Answer: "503"}
+			}}})
+			r.Answers.NoteReady(t.Context(), "n2", nil, nil) // It has served before the fault.
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			defer cancel()
+			node, err := r.AllServe(ctx)
+			took := time.Since(began)
+			if election > limit {
+				if node != "n1" || !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("without a leader: node %q, error %v", node, err)
+				}
+				return
+			}
+			// The followers are awaited together, so their refusals cost one second, however many they are.
+			if err != nil || took < election || took > election+1200*time.Millisecond {
+				t.Errorf("with an election of %s: after %s: %v", election, took, err)
+			}
+		})
+	}
+}
+
 func TestTheErrorOfTheLeaderIsQuotedInsteadOfARedirect(t *testing.T) {
 	redirect := &histories.NotLeader{Answer: "307"}
 	s := newStarter(probe.System{})
