@@ -287,8 +287,11 @@ func TestKubernetesCleanSparesARunThatCtrlCThenEnds(t *testing.T) {
 		t.Errorf("left %v, want pod %s and its Job\n%s", left, pod, clean.out.String())
 	}
 	_ = syscall.Kill(-live.Process.Pid, syscall.SIGINT) // a terminal signals the whole group
-	if status := live.status(t); status != 0 || strings.Contains(live.out.String(), "harness failure") || k.remains() != "" {
-		t.Errorf("exit status %d, with %q in the namespace\n%s", status, k.remains(), live.out.String())
+	status := live.status(t)
+	out := live.out.String()
+	isOnlyInterrupted := status == 2 && strings.Contains(out, "UNKNOWN  Stopped early") && !strings.Contains(out, "harness failure")
+	if !isOnlyInterrupted || k.remains() != "" {
+		t.Errorf("exit status %d, with %q in the namespace\n%s", status, k.remains(), out)
 	}
 }
 
