@@ -35,7 +35,8 @@ func UseDelve() error {
 func (p *Program) compilerFlags(linker []string) []string {
 	copies := strings.Join(append([]string{"-X", "runtime.capsizeCopies=" + rewrite.Prefix}, linker...), " ")
 	if p.delve == "" {
-		return []string{"-ldflags=-s -w " + copies}
+		// Without the information for debuggers, the compiler needs a sixth less time.
+		return []string{"-ldflags=-s -w " + copies, "-gcflags=all=-dwarf=false"}
 	}
 	return []string{"-ldflags=" + copies, "-gcflags=" + rewrite.Prefix + "...=-N -l"}
 }
