@@ -282,7 +282,11 @@ func exploresASystemFile(u workerUser) {
 		u.t.Errorf("%+v, %v\n%s", plan, err, junit)
 	}
 	_, again, _ := strings.Cut(failure.Command, " ")
-	u.run(1, again+" --time-limit=1m")
+	// A short run with real processes may pass by chance, and the script of a rule would ignore the longer time limit.
+	out := u.run(1, again+" --time-limit=1m --schedule= --nemesis=none")
+	if strings.Contains(out, "has changed since the first run") {
+		u.t.Errorf("the system file seems to have changed:\n%s", out)
+	}
 }
 
 func TestWorkersExploreASystemFile(t *testing.T) {

@@ -209,6 +209,7 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 	if err != nil {
 		return err
 	}
+	j.origins = append(j.origins, spec.Origin())
 	j.addName(spec.Directory)
 	if err := j.addSecrets(spec.Directory, spec); err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // Job is a command for workers.
@@ -33,6 +34,8 @@ type Job struct {
 	makesPods bool              // the nodes of the workers are pods too
 	files     map[string]bool   // local paths of what the workers need
 	secrets   map[string]string // values by the workers' variables; empty if this machine lacks one
+	// origins has the system files as they were when the Job began.
+	origins []*command.Origin
 }
 
 const (

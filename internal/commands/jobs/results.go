@@ -9,8 +9,10 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
+	"go.yaml.in/yaml/v4"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/capsize-raft/capsize/harness"
@@ -18,11 +20,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -32,6 +36,8 @@ type Results struct {
 	client kubectl.Client
 	parts  []*part  // at least one
 	lost   []string // why the other workers have none
+	// origins has the system files as they were when the Job began.
+	origins []*command.Origin
 }
 
 // part is the directory of runs of one worker, on this machine.
@@ -58,7 +64,7 @@ func (p *part) readResult() error {
 }
 
 func (r *run) results() *Results {
-	results := &Results{runs: r.Runs, client: r.Client}
+	results := &Results{runs: r.Runs, client: r.Client, origins: r.origins}
 	for i, w := range r.workers {
 		switch {
 		case w.part == nil && w.found:
@@ -77,11 +83,11 @@ func (r *run) results() *Results {
 	return results
 }
 
-// Night joins the results of checker nightly, as checker nightly merge does. The command repeats the whole of it.
-func (r *Results) Night(command string) (*results.Night, string, error) {
+// Night joins the results of checker nightly, as checker nightly merge does. commandLine repeats the whole of it.
+func (r *Results) Night(commandLine string) (*results.Night, string, error) {
 	notes := r.lost
 	for _, p := range r.parts {
-		if err := p.amendNights(command, notes); err != nil {
+		if err := p.amendNights(commandLine, notes); err != nil {
 			return nil, "", fmt.Errorf("read the result of a worker: %w", err)
 		}
 		notes = nil // the first part has them
@@ -106,7 +112,7 @@ func (r *Results) Night(command string) (*results.Night, string, error) {
 }
 
 // amendNights gives the records of a worker the command and the matrix of this machine, and further notes.
-func (p *part) amendNights(command string, notes []string) error {
+func (p *part) amendNights(commandLine string, notes []string) error {
 	records, _ := fs.Glob(os.DirFS(p.dir), "nightly/*/nightly.json") // the pattern is valid
 	for _, record := range records {
 		path := filepath.Join(p.dir, record)
@@ -114,7 +120,7 @@ func (p *part) amendNights(command string, notes []string) error {
 		if err := readJSON(path, &night); err != nil {
 			return err
 		}
-		night.Command = command
+		night.Command = commandLine
 		night.Matrix = p.local(night.Matrix)
 		night.Notes = append(night.Notes, notes...)
 		if err := writeJSON(path, night); err != nil {
@@ -149,11 +155,33 @@ func (r *Results) relocatePlan(dir harness.Directory) error {
 	plan.KubeContext = cmp.Or(plan.KubeContext, r.client.Context)
 	plan.KubeNamespace = cmp.Or(plan.KubeNamespace, r.client.Namespace)
 	if plan.SystemFile != "" {
-		if err := rewriteYAML(dir.System(), r.local); err != nil {
+		if err := r.relocateSystem(dir.System()); err != nil {
 			return err
 		}
 	}
 	return harness.SavePlan(&plan, dir.Plan())
+}
+
+// relocateSystem makes a worker's copy of a system file a copy of the local file. The worker has translated the paths in
+// its file, so with the digest of that text the user's file would seem to have changed.
+func (r *Results) relocateSystem(path string) error {
+	text, err := yamlfile.Read(path)
+	if err != nil {
+		return err
+	}
+	var copied struct {
+		Of command.Origin `yaml:"copy-of"`
+	}
+	if err := yaml.Unmarshal(text, &copied); err != nil {
+		return fmt.Errorf("read %s: %w", path, err)
+	}
+	local := slices.IndexFunc(r.origins, func(o *command.Origin) bool { return o.File == r.local(copied.Of.File) })
+	return rewriteYAML(path, func(value string) string {
+		if local >= 0 && value == copied.Of.SHA256 {
+			return r.origins[local].SHA256
+		}
+		return r.local(value)
+	})
 }
 
 func (r *Results) relocateFacts(dir harness.Directory) error {

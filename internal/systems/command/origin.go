@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"os"
@@ -33,6 +34,9 @@ func originOf(path string, text []byte) (*Origin, error) {
 
 func digestOf(text []byte) string { return fmt.Sprintf("%x", sha256.Sum256(text)) }
 
+// Origin returns the origin that copies of the file get. It is nil unless [Load] has read the file.
+func (s *Spec) Origin() *Origin { return cmp.Or(s.CopyOf, s.origin) }
+
 // HasChanged reports whether the file exists with another text than when it was copied.
 func (o *Origin) HasChanged() bool {
 	text, err := yamlfile.Read(o.File)
@@ -43,9 +47,7 @@ func (o *Origin) HasChanged() bool {
 // such as secret(env:DB_PASSWORD) in place of each secret, which this process and its children can resolve.
 func (s *Spec) Save(path string) error {
 	copied := *s
-	if copied.CopyOf == nil {
-		copied.CopyOf = s.origin
-	}
+	copied.CopyOf = s.Origin()
 	data, err := copied.marshal()
 	if err == nil {
 		data, err = mask.Refer(data)
