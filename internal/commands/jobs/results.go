@@ -162,8 +162,8 @@ func (r *Results) relocatePlan(dir harness.Directory) error {
 	return harness.SavePlan(&plan, dir.Plan())
 }
 
-// relocateSystem makes a worker's copy of a system file a copy of the local file. The worker has translated the paths in
-// its file, so with the digest of that text the user's file would seem to have changed.
+// relocateSystem makes a worker's copy of a system file a copy of the local file. The worker has translated the paths
+// in its file, so with the digest of that text the user's file would seem to have changed.
 func (r *Results) relocateSystem(path string) error {
 	text, err := yamlfile.Read(path)
 	if err != nil {

@@ -32,7 +32,7 @@ type Target struct {
 	Status func(ctx context.Context, node string) (histories.Status, error)
 	// Linked reports whether a node has connected to another through a link, which partitions cut.
 	Linked func(ctx context.Context) (bool, error)
-	// Serves waits until the cluster serves a write and a read at every node. After an error it names a node that does not.
+	// Serves waits until all nodes are ready and one has served. After an error it names a node that is not ready.
 	Serves func(ctx context.Context) (node string, err error)
 	Limit  time.Duration // for a node to serve requests after its start
 	// Workloads are those whose operations the adapter describes, besides reads, writes and compare-and-swaps.

@@ -105,7 +105,7 @@ func (s *server) mount(o Options) error {
 	top := &node{RootData: data, l: s.layer}
 	data.RootNode = top
 	var never time.Duration // the kernel caches no names: a power failure changes them behind it
-	fused, err := fs.Mount(o.Mountpoint, top, &fs.Options{
+	fused, err := mountLayer(o.Mountpoint, top, &fs.Options{
 		AttrTimeout: &never, EntryTimeout: &never,
 		MountOptions: fuse.MountOptions{
 			AllowOther: true, Options: []string{"default_permissions"}, DirectMountStrict: true, FsName: "capsize",
