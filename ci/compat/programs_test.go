@@ -24,8 +24,9 @@ type userModule struct {
 var userModules = []userModule{
 	{dir: "mine", quick: []string{"test -short ./..."}, nightly: []string{"test ./lab"}},
 	{
-		dir:     "course",
-		quick:   []string{"test -tags=capsize -run=Rules/vote-survives-restart ./raft1"},
+		dir: "course",
+		// Without the hooks a seed does not repeat, so the rule must be one that is reached even after a split vote.
+		quick:   []string{"test -tags=capsize -run=Rules/leader-is-replaced ./raft1"},
 		nightly: []string{"test -tags=capsize ./raft1"},
 	},
 	{dir: "go", nightly: []string{
