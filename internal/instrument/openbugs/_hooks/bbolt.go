@@ -6,8 +6,8 @@ import "encoding/binary"
 type capsizeMeta struct {
 	cause      capsizeCause
 	isUnsynced bool
-	// hasSyncedInherited is true once the hook has synced what earlier processes have written.
-	hasSyncedInherited bool
+	// hasHandledInherited is true once the writes of earlier processes are synced, or the test has not asked for that.
+	hasHandledInherited bool
 }
 
 // syncedMeta passes on the result of syncing a new meta page. After an error bbolt still reads that page from its
@@ -32,11 +32,14 @@ func (m *capsizeMeta) syncedPages(err error) error {
 // which the durable meta page refers. No process can tell whether that has happened, so the bug is avoided instead of
 // recognized, and nothing is excused.
 func (db *DB) capsizeSyncsInherited() error {
-	if db.capsizeBug.hasSyncedInherited || db.NoSync || !capsizeIsKnown("bbolt-inherited-meta") {
+	if db.capsizeBug.hasHandledInherited || db.NoSync {
 		return nil
 	}
-	err := fdatasync(db)
-	db.capsizeBug.hasSyncedInherited = err == nil
+	var err error
+	if capsizeIsKnown("bbolt-inherited-meta") {
+		err = fdatasync(db)
+	}
+	db.capsizeBug.hasHandledInherited = err == nil
 	return err
 }
 
