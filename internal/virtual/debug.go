@@ -35,7 +35,7 @@ func UseDelve() error {
 func (p *Program) compilerFlags(linker []string) []string {
 	copies := strings.Join(append([]string{"-X", "runtime.capsizeCopies=" + rewrite.Prefix}, linker...), " ")
 	if p.delve == "" {
-		// Without the information for debuggers, the compiler needs a sixth less time.
+		// The linker drops the information for debuggers, so the compiler need not spend time on it.
 		return []string{"-ldflags=-s -w " + copies, "-gcflags=all=-dwarf=false"}
 	}
 	return []string{"-ldflags=" + copies, "-gcflags=" + rewrite.Prefix + "...=-N -l"}
