@@ -277,3 +277,16 @@ func TestACommandLineOfMaelstromGetsOnlyTheFaultsThatItAsksFor(t *testing.T) {
 		}
 	}
 }
+
+func TestAValueInAFileKeepsItsText(t *testing.T) {
+	for _, text := range []string{"2.10", "0644", "1e3", "true", "0x1F", "2027-01-10"} {
+		if plan, err := resolved(t, "log-pattern: "+text, nil); err != nil || plan.LogPattern != text {
+			t.Errorf("%s has become %q: %v", text, plan.LogPattern, err)
+		}
+	}
+	for _, text := range []string{"log-pattern: [a, b]", "log-pattern: {a: b}", "node-env: {A: b}", "node-args: [[a]]", "log-pattern: !fatal error"} {
+		if _, err := resolved(t, "nodes: 3\n"+text, nil); err == nil || !strings.Contains(err.Error(), "line 2: ") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
