@@ -39,8 +39,8 @@ func TestEveryFormIsRead(t *testing.T) {
 		"##NaN": {Kind: Number, Text: "##NaN"}, "##-Inf": {Kind: Number, Text: "##-Inf"},
 		`\a`: {Kind: Char, Text: "a"}, `\newline`: {Kind: Char, Text: "\n"}, `\u00e9`: {Kind: Char, Text: "é"}, `\é`: {Kind: Char, Text: "é"},
 		`\(`: {Kind: Char, Text: "("}, `\o101`: {Kind: Char, Text: "A"}, `\u`: {Kind: Char, Text: "u"},
-		`"a\"\\\n\té\u00e9\ud83d\ude00"`: Text("a\"\\\n\téé😀"), `"\ud83dx"`: Text("\ufffdx"),
-		":a": Key("a"), ":a.b/c": Key("a.b/c"), "::a": Key("a"),
+		`"a\"\\\n\té\u00e9\ud83d\ude00"`: Text("a\"\\\n\téé😀"),
+		":a":                             Key("a"), ":a.b/c": Key("a.b/c"), "::a": Key("a"),
 		"a": {Kind: Symbol, Text: "a"}, "+": {Kind: Symbol, Text: "+"}, "-a": {Kind: Symbol, Text: "-a"},
 		"<init>": {Kind: Symbol, Text: "<init>"}, "a$b__1#'": {Kind: Symbol, Text: "a$b__1#'"},
 		"()": of(List), "[1 , 2]": of(Vector, Integer(1), Integer(2)), "#{1}": of(Set, Integer(1)), "{:a 1}": of(Map, Key("a"), Integer(1)),
@@ -67,6 +67,7 @@ func TestInvalidEDNIsAnErrorWithALine(t *testing.T) {
 		")": "unexpected", "(]": "unexpected", "{:a}": "without a value", "{:a 1 :b #_2}": "without a value",
 		`"\q"`: "unknown escape", `"\u12x4"`: "not a character", `\abc`: "not a character", `\o777`: "not a character",
 		"1a": "not a number", "01": "not a number", "1_000": "not a number", "--1": "", "1/": "not a number", "+-1": "", "0x": "not a number", "1e": "not a number", "##x": "not a number", "# a": "unexpected #",
+		`"\ud83dx"`: "half of a surrogate pair", `"\ude00"`: "half of a surrogate pair",
 		":": "without a name", "1.5N": "not a number",
 		strings.Repeat("[", 1000): "nested", strings.Repeat("#a ", 1000) + "1": "nested", strings.Repeat("#_", 1000): "nested",
 	} {

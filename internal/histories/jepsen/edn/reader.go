@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -513,22 +514,26 @@ func (r *Reader) escape() error {
 	if err != nil {
 		return err
 	}
-	if high := first >= 0xd800 && first < 0xdc00; high { // the first of a surrogate pair, as in Java
-		if r.in.skip(`\u`) {
-			second, err := r.unicode()
-			if err != nil {
-				return err
-			}
-			if second >= 0xdc00 && second < 0xe000 {
-				r.token = utf8.AppendRune(r.token, (first-0xd800)<<10+(second-0xdc00)+0x10000)
-				return nil
-			}
-			r.token = utf8.AppendRune(r.token, first)
-			first = second
+	character := first
+	if utf16.IsSurrogate(first) && r.in.skip(`\u`) { // Java and JSON write a large character as a pair.
+		second, err := r.unicode()
+		if err != nil {
+			return err
+		}
+		if pair := utf16.DecodeRune(first, second); pair != utf8.RuneError {
+			character = pair
 		}
 	}
-	r.token = utf8.AppendRune(r.token, first)
+	if utf16.IsSurrogate(character) {
+		return loneSurrogate(character)
+	}
+	r.token = utf8.AppendRune(r.token, character)
 	return nil
+}
+
+// loneSurrogate returns the error for half of a pair. UTF-8 has no form for it, so all of them would become one value.
+func loneSurrogate(half rune) error {
+	return fmt.Errorf(`\u%04x is half of a surrogate pair, and no character: write binary values in base64 or hex`, half)
 }
 
 // unicode reads four hexadecimal digits.
@@ -573,6 +578,9 @@ func (r *Reader) char() (Value, error) {
 	n, err := strconv.ParseUint(digits, base, size)
 	if !is || err != nil {
 		return Value{}, fmt.Errorf("%.60q is not a character", `\`+token)
+	}
+	if utf16.IsSurrogate(rune(n)) {
+		return Value{}, loneSurrogate(rune(n))
 	}
 	return Value{Kind: Char, Text: string(rune(n))}, nil
 }
