@@ -20,7 +20,11 @@ import (
 type inode struct{ device, number uint64 }
 
 // stamps are the times of a file on the wall clock of the process that has changed it.
-type stamps struct{ born, accessed, modified, changed int64 }
+type stamps struct {
+	born, accessed, modified, changed int64
+	// birth numbers the files in the order in which they were created, from 1.
+	birth uint64
+}
 
 // change has the times of a file that a call sets, besides its ctime.
 type change int
@@ -36,6 +40,8 @@ type fileTimes struct {
 	// began is the kernel's stamp on the first directory of the run.
 	began  int64
 	stamps map[inode]stamps
+	// births counts the files that were created.
+	births uint64
 	// devices has the number that is shown for each file system without a disk, which the kernel counts for the whole
 	// machine. It does the same with the inodes on pipeDevice and socketDevice.
 	devices                  map[uint64]uint64
@@ -70,7 +76,8 @@ func (s *supervisor) touch(t *thread, file inode, what change) {
 func (f *fileTimes) record(file inode, what change, now int64) {
 	times, isKnown := f.stamps[file]
 	if !isKnown || what&ofBirth != 0 {
-		times = stamps{born: now, accessed: now, modified: now}
+		f.births++
+		times = stamps{born: now, accessed: now, modified: now, birth: f.births}
 	}
 	if what&ofAccess != 0 {
 		times.accessed = now
@@ -177,11 +184,13 @@ type entry struct {
 	change change
 	// time is what the wall clock has shown at the call.
 	time int64
+	// births is the number of files that had been created at the call.
+	births uint64
 }
 
 func (s *supervisor) watchEntry(t *thread, name string, what change) {
 	before := inodeAt(unix.AT_FDCWD, name, unix.AT_SYMLINK_NOFOLLOW)
-	t.entries = append(t.entries, entry{name, before, what, s.shown(t.process, wallClock)})
+	t.entries = append(t.entries, entry{name, before, what, s.shown(t.process, wallClock), s.files.births})
 }
 
 // changeEntries returns the handler for a call that creates, removes or renames entries.
@@ -202,9 +211,16 @@ func (s *supervisor) touchEntries(t *thread) {
 			continue
 		}
 		s.files.record(inodeAt(unix.AT_FDCWD, path.Dir(e.name), 0), ofContent, e.time)
-		if file != (inode{}) {
-			s.files.record(file, e.change, e.time)
+		if file == (inode{}) {
+			continue
 		}
+		what := e.change
+		// A FUSE server that has created the file for this call knows it by its time of birth. If that time changed, the
+		// server would take the file for a new one, and an open descriptor would keep its old name after a rename.
+		if what == ofBirth && s.files.stamps[file].birth > e.births {
+			what = ofAccess | ofContent
+		}
+		s.files.record(file, what, e.time)
 	}
 	t.entries = t.entries[:0]
 }
