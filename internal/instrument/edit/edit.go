@@ -87,6 +87,9 @@ type Hook struct {
 	Needs []string
 	// OnPanic is a function that is called after a panic in the hook. It may be empty.
 	OnPanic string
+	// IsExact is true if the hook is lost unless every place of the release has a counterpart. Otherwise it takes the
+	// places that remain, on the assumption that the others were merged or have become unnecessary.
+	IsExact bool
 }
 
 // Library is the source of a module, with the hooks that it is to get.

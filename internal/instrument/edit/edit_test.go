@@ -327,3 +327,24 @@ func TestAHookThatPanicsReportsItselfAndTheProgramGoesOn(t *testing.T) {
 		t.Errorf("%q gives %+v", lines[0], loss)
 	}
 }
+
+func TestAnExactHookIsLostWithAnyOfItsPlaces(t *testing.T) {
+	const (
+		first  = "\tif s.last > 1 {\n\t\ts.cut(1)\n\t}\n"
+		second = "\tif s.last > 2 {\n\t\ts.cut(1)\n\t}\n"
+	)
+	withCalls := func(calls string) string {
+		return writeDir(t, map[string]string{"a.go": release + "func (s *server) trim() {\n" + calls + "}\n"})
+	}
+	for _, c := range []struct {
+		calls           string
+		isExact, isLost bool
+	}{{first + second, true, false}, {first, true, true}, {first, false, false}} {
+		trims := Hook{Check: "trims", Note: "%v", IsExact: c.isExact, Edits: []Edit{Before("a.go", "s.cut(1", "println()").In("trim")}}
+		library := Library{Dir: withCalls(c.calls), Release: withCalls(first + second), Hooks: []Hook{trims}}
+		losses, err := Build([]Library{library}, func(Patch) error { return nil })
+		if err != nil || (len(losses) > 0) != c.isLost {
+			t.Errorf("%+v: the losses are %v: %v", c, losses, err)
+		}
+	}
+}

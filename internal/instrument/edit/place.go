@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/capsize-raft/capsize/internal/instrument/follow"
 )
@@ -46,6 +47,8 @@ type sourcePackage struct {
 	// comparisons has the comparison with the release, if there is one, and then that with the source itself. The second
 	// one finds the places in a copy that is far from the release.
 	comparisons []*follow.Comparison
+	// release returns the comparison of the release with itself. It is nil if there is no release.
+	release func() *follow.Comparison
 }
 
 // add places the hooks of a library.
@@ -89,7 +92,9 @@ func (l Library) read(dir string) (*sourcePackage, []*source) {
 		added[name] = strings.Replace(text, "package hooks\n", "package "+changed.Name()+"\n", 1)
 	}
 	if l.Release != "" {
-		c := follow.Compare(follow.Parse(readPackage(filepath.Join(l.Release, dir)), added), changed)
+		release := follow.Parse(readPackage(filepath.Join(l.Release, dir)), added)
+		pkg.release = sync.OnceValue(func() *follow.Comparison { return follow.Compare(release, release) })
+		c := follow.Compare(release, changed)
 		pkg.comparisons = append(pkg.comparisons, c)
 		for name := range added {
 			added[name] = c.TranslateFile(name)
@@ -123,11 +128,15 @@ func readPackage(dir string) map[string]string {
 // add finds the places of an edit, and adds its code for them.
 func (h *placedHook) add(e Edit, pkg *sourcePackage) (firstErr error) {
 	e.query.File = path.Base(e.query.File)
+	e.query.IsExact = h.IsExact
 	for _, c := range pkg.comparisons {
 		places, err := c.Find(e.query)
 		if err != nil {
 			firstErr = cmp.Or(firstErr, err)
 			continue
+		}
+		if firstErr != nil && h.IsExact && len(places) < pkg.placesInRelease(e.query) {
+			break
 		}
 		for _, place := range places {
 			h.insertions = append(h.insertions, h.insertionsAt(place, e, pkg)...)
@@ -135,6 +144,12 @@ func (h *placedHook) add(e Edit, pkg *sourcePackage) (firstErr error) {
 		return nil
 	}
 	return firstErr
+}
+
+// placesInRelease returns how many places a query names in the release, which must exist.
+func (pkg *sourcePackage) placesInRelease(q follow.Query) int {
+	places, _ := pkg.release().Find(q) // A release that lacks the text has no place.
+	return len(places)
 }
 
 // prologueRank puts a prologue before all other code at the beginning of its function.

@@ -43,6 +43,8 @@ type Query struct {
 	// IsDeferred is true if the code runs when its function returns. It then moves only into a helper that ends the work
 	// of that function.
 	IsDeferred bool
+	// IsExact is true if a statement of the release may not be missing, even if an equal one remains in its function.
+	IsExact bool
 }
 
 // Place is a place of the changed package, with the code of a [Query] in the names that are valid there.
@@ -136,7 +138,7 @@ func (c *Comparison) sitesOf(q Query) (sites []site, err error) {
 	// Equal statements of one function may have been merged.
 	missing = slices.DeleteFunc(missing, func(s site) bool {
 		isTwin := func(other site) bool { return other.alignment == s.alignment && other.before.shape == s.before.shape }
-		return slices.ContainsFunc(sites, isTwin)
+		return !q.IsExact && slices.ContainsFunc(sites, isTwin)
 	})
 	switch {
 	case len(missing) > len(added):

@@ -120,7 +120,8 @@ func (p Package) Library(dir, version string) (l edit.Library, losses []edit.Los
 		l.Sources["capsize."+name] = string(text)
 	}
 	for _, c := range p.causes {
-		hook := edit.Hook{Check: c.name, Note: noteFormat(c.name), Edits: slices.Concat(p.shared, c.edits)}
+		// A hook that misses one of the ways to its bug would let that bug look like a new one.
+		hook := edit.Hook{Check: c.name, Note: noteFormat(c.name), Edits: slices.Concat(p.shared, c.edits), IsExact: true}
 		l.Hooks = append(l.Hooks, hook)
 	}
 	return l, nil
