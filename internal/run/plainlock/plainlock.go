@@ -118,13 +118,14 @@ func (g *generator) perform(f string, o *owner, now time.Duration) workloads.Ste
 }
 
 // Completed replaces a lock that may be held by an owner which will not release it. One with a known holder stays,
-// because a failover must not give it to anybody else.
+// because a failover must not give it to anybody else. So does one whose release was refused, because its next token
+// shows whether the service has lost the grant.
 func (g *generator) Completed(op histories.Operation) {
 	number, _ := op.Input.Int()
 	o := g.pending[number]
 	delete(g.pending, number)
 	switch {
-	case o == nil, op.F == requests.Release && op.Type == histories.OK:
+	case o == nil, op.F == requests.Release && (op.Type == histories.OK || op.Refused):
 	case op.Type == histories.OK:
 		g.holders = append(g.holders, o)
 	case op.F == requests.Acquire && (op.Type == histories.Fail || g.isHeld(o.lock)):
