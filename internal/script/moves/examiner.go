@@ -165,7 +165,7 @@ const (
 	committed reign = iota
 	// defeated means that another node leads, and nothing speaks against the node.
 	defeated
-	// barren means that the node has led for a while, and has then lost that term without committing any write.
+	// barren means that the node has led for a while, and has then lost to its follower without committing any write.
 	barren
 	// unrevealed means that nothing shows which node leads.
 	unrevealed
@@ -181,12 +181,14 @@ func (s *Examiner) lead(node, follower string) reign {
 	switch {
 	case s.core.cluster.Status == nil && !s.core.cluster.OnlyLeaderWrites:
 		return unrevealed
+	case leader == node:
+		// The node may have needed a second term, for example because its follower was slow to connect to it again. But it
+		// has committed without an entry of another leader.
+		return committed
 	case isSilent && s.nodes.Term(leader) > term:
 		return barren
-	case leader != node:
-		return defeated
 	}
-	return committed
+	return defeated
 }
 
 // elect connects only the node and a follower, and reports whether the node was seen to lead them. Their logs are

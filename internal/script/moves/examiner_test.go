@@ -24,6 +24,8 @@ import (
 type examinedCluster struct {
 	// isBarren reports whether a term of n3 is barren. isUntouched says that n3 has got no entry since its procedure.
 	isBarren func(isUntouched bool) bool
+	// winsAgain is true if n3 itself wins the election after a barren term.
+	winsAgain bool
 
 	mu          sync.Mutex
 	leader      string
@@ -64,7 +66,9 @@ func (c *examinedCluster) elect(voter string) {
 		time.AfterFunc(time.Second, func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			c.leader = voter
+			if !c.winsAgain {
+				c.leader = voter
+			}
 			c.term++
 			c.isSilent = false
 		})
@@ -103,6 +107,7 @@ func TestTermsWithoutACommitAreReportedOnlyIfTheProcedureCausesThemEachTime(t *t
 	}{
 		"it commits":                       {func(bool) bool { return false }, 0},
 		"it commits only after an entry":   {func(isUntouched bool) bool { return isUntouched }, 1},
+		"it commits in its second term":    {func(isUntouched bool) bool { return isUntouched }, 0},
 		"it never commits as a new leader": {func(bool) bool { return true }, 0},
 		"it is unlucky twice": {func(isUntouched bool) bool {
 			terms++
@@ -110,7 +115,7 @@ func TestTermsWithoutACommitAreReportedOnlyIfTheProcedureCausesThemEachTime(t *t
 		}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fake := &examinedCluster{isBarren: c.isBarren}
+			fake := &examinedCluster{isBarren: c.isBarren, winsAgain: name == "it commits in its second term"}
 			reports := 0
 			cluster := Cluster{
 				Perform: fake.perform, Status: fake.status, OnlyLeaderWrites: true,
