@@ -151,6 +151,9 @@ type Stop struct {
 
 // Cause returns why the process has stopped, according to its output.
 func (s *Stop) Cause() crashes.Cause {
+	if s.Line != nil && crashes.Report(s.Line.Kind).IsSurvivable() { // The lines around it may be about anything.
+		return crashes.Cause{Kind: crashes.ProgramError, IsCertain: true}
+	}
 	if s.Exit == nil {
 		return crashes.Read(s.Output, "")
 	}

@@ -7,7 +7,6 @@ import (
 	"io"
 	"math"
 	"os"
-	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
@@ -53,7 +52,9 @@ func EachWholeLine(r *Run, ctx context.Context, path string, do func(number int,
 	return err
 }
 
-// EachLine calls do with the lines of a log, from 1. It truncates only a line that is larger than any log of a run.
+// EachLine calls do with the lines of a log, from 1, as a terminal shows them. So they have no colours, and do is
+// called again with the same number after a carriage return. It truncates only a line that is larger than any log of a
+// run.
 func EachLine(ctx context.Context, path string, do func(number int, text string)) error {
 	file, err := os.Open(path)
 	if err != nil {
@@ -78,6 +79,8 @@ func EachLine(ctx context.Context, path string, do func(number int, text string)
 		if number%4096 == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		do(number, strings.ToValidUTF8(string(whole), "\uFFFD"))
+		for text := range logfile.Shown(string(whole)) {
+			do(number, text)
+		}
 	}
 }

@@ -139,10 +139,10 @@ func JudgeServing(e *ServingEvidence, nodes int) Result {
 		result.Verdict = Invalid
 		result.Summary = fmt.Sprintf("%s of %d nodes were running and connected, but %s for %s (%s to %s); "+
 			"the limit is %s", lists.And(s.Quorum), nodes, failure, Seconds(s.To-s.From), Clock(s.From), Clock(s.To), limit)
-	case e.Judged > 0 && e.Slowest > e.Bound:
+	case e.Slowest > e.Bound:
 		// The requests may have waited at a node while the quorum could have served new ones.
 		result.Verdict = Unknown
-		result.Summary = fmt.Sprintf("a connected quorum served only after %s, but no request failed that was sent after "+
+		result.Summary = fmt.Sprintf("a connected quorum served nothing for %s, but no request failed that was sent after "+
 			"the limit, %s; a shorter --op-timeout lets the clients send more of them", SecondsAtMost(e.Slowest), e.Bound)
 	case e.Judged > 0:
 		result.Summary = fmt.Sprintf("every connected quorum served within %s; the limit is %s", SecondsAtMost(e.Slowest),

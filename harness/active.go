@@ -81,7 +81,7 @@ func (r *run) saveInputs() (err error) {
 	if err := SavePlan(&saved.Plan, r.Dir.Plan()); err != nil {
 		return err
 	}
-	r.announceReferences()
+	r.announceSecrets()
 	for _, note := range r.plan.notesOnCopy() {
 		r.Note("%s", note)
 	}

@@ -113,14 +113,19 @@ func variablesOf(dir Directory) []string {
 	return secrets.VariablesIn([]string{string(plan), string(system)})
 }
 
-// announceReferences names the variables that a repetition of the run needs, and that are not set yet.
-func (r *run) announceReferences() {
+// announceSecrets names the secrets that Capsize has recognized by itself, and the variables that a repetition needs.
+func (r *run) announceSecrets() {
+	inFiles := r.plan.system.file.LearnSecrets()
 	if !secrets.InUse() {
 		return
 	}
 	isUnset := func(name string) bool { return os.Getenv(name) == "" }
-	if names := lists.Filter(variablesOf(r.Dir), isUnset); len(names) > 0 {
-		r.progress.Say("secrets are not saved: set %s to repeat this run", lists.And(names))
+	variables := lists.Filter(variablesOf(r.Dir), isUnset)
+	if found := lists.Union(variables, inFiles); len(found) > 0 {
+		r.progress.Say("Capsize hides %s, but may have missed other secrets", lists.And(found))
+	}
+	if len(variables) > 0 {
+		r.progress.Say("set %s to repeat this run", lists.And(variables))
 	}
 }
 

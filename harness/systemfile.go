@@ -45,9 +45,7 @@ func Warnings(p *Plan) []string {
 // declared returns the optional checks that the system file asks for.
 func (p *resolvedPlan) declared() verdict.Declared {
 	spec := p.system.file
-	declared := verdict.Declared{
-		Revisions: spec.HasRevisions(), Trace: spec.Trace != "", Swaps: spec.Swaps(), LeaderLine: spec.LeaderLine != "",
-	}
+	declared := verdict.Declared{Revisions: spec.HasRevisions(), Trace: spec.Trace != "", Swaps: spec.Swaps()}
 	if spec.Status != nil {
 		declared.StatusLeader = spec.Status.Leader
 		declared.StatusTerm = spec.Status.Term

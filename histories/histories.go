@@ -81,6 +81,9 @@ const (
 	CrashLogged = "crash-logged"
 	// LogRead reports that the harness stops recording [CrashLogged] for a node. Further lines were written after Since.
 	LogRead = "log-read"
+	// Led reports that a status has shown Node as the leader of Group, but that its order among the node's other statuses
+	// is unknown. Value has the term and the generation of the cluster.
+	Led = "led"
 	// Learner reports, before the first operation, that a node has not become a voter.
 	Learner = "learner"
 	// ClientStart reports that a client of Node has waited from Since on for the start of a client program, and so could
@@ -153,7 +156,7 @@ type Event struct {
 	// Harness: the operation failed inside Capsize, with a [HarnessError], so it says nothing about the system.
 	Harness bool
 	// Unmatched is the HTTP status of an answer that matched no rule of the system file, and otherwise 0.
-	// For a gRPC answer it is 1000 plus the code.
+	// For a gRPC answer it is 1000 plus the code. It is 1 for a malformed answer, and 2 for an incomplete one.
 	Unmatched uint16
 	// the operation: "read", "write", "cas" …; for the nemesis the fault's name; for the observer "status", "state",
 	// "clock", [Exited], [CrashLogged], [LogRead], [Learner], [ClientStart], [Probed] or [Lost]

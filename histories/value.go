@@ -3,6 +3,7 @@ package histories
 import (
 	"bytes"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"slices"
 	"strconv"
@@ -135,7 +136,7 @@ type element int64
 func (e *element) UnmarshalJSON(data []byte) error {
 	if len(data) > 0 && data[0] == '"' {
 		var text string
-		err := json.Unmarshal(data, &text)
+		err := jsonv2.Unmarshal(data, &text) // Version 1 would turn all invalid characters into the same one.
 		*e = element(Word(text))
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
@@ -202,7 +203,9 @@ func (n *Nemesis) watchLogs(ctx context.Context) {
 			}
 			next = reply.Next
 			for _, line := range reply.Lines {
-				n.Observe(schedule.Event{Node: node, Log: line})
+				for text := range logfile.Shown(line) {
+					n.Observe(schedule.Event{Node: node, Log: text})
+				}
 			}
 		}
 		return nil

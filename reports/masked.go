@@ -26,6 +26,11 @@ func (r *Run) masked() *Run {
 		if shown.Inputs[i].Value, names = shown.mask.YAML(input.Value); len(names) > 0 {
 			shown.Needs = append(slices.Clip(shown.Needs), "the secrets that "+input.Key+" shows as "+secrets.Redacted)
 		}
+		var hasOmitted bool
+		if shown.Inputs[i].Value, hasOmitted = shown.mask.Omit(shown.Inputs[i].Value); hasOmitted {
+			shown.Needs = append(slices.Clip(shown.Needs), "the values that "+input.Key+" shows as "+secrets.Redacted+
+				", which might be secrets, and which the file in the run directory has")
+		}
 	}
 	hide := func(text string) string { return shown.mask.Text(words.Uncoloured(text)) }
 	shown.Plan = secrets.Rewrite(r.Plan, hide)
@@ -43,25 +48,7 @@ func (r *Run) masked() *Run {
 	shown.Conditions = secrets.Rewrite(r.Conditions, hide)
 	shown.Shared = secrets.Rewrite(r.Shared, hide)
 	shown.Results = secrets.Rewrite(r.Results, hide)
-	copied := false
-	for i := range r.History {
-		e := r.History[i]
-		if e.Error == "" && e.Fault == nil && e.State == nil { // most events have no text of the system
-			continue
-		}
-		e.Error = hide(e.Error)
-		e.Fault = secrets.Rewrite(e.Fault, hide)
-		e.State = secrets.Rewrite(e.State, hide)
-		e.Earlier = secrets.Rewrite(e.Earlier, hide)
-		was := &r.History[i]
-		if e.Error != was.Error || e.Fault != was.Fault || e.State != was.State || e.Earlier != was.Earlier {
-			if !copied {
-				shown.History = slices.Clone(r.History)
-				copied = true
-			}
-			shown.History[i] = e
-		}
-	}
+	shown.History = secrets.RewriteTexts(r.History, hide)
 	shown.happened = shown.timeline()
 	return &shown
 }

@@ -1,7 +1,9 @@
 package reports
 
 import (
+	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,11 +13,12 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestNoReportShowsAnObviousSecret(t *testing.T) {
-	const system = "env: [DB_PASSWORD=swordfish-1]\nstart: [node, --token, swordfish-2]\n"
+	const system = "env: [DB_PASSWORD=swordfish-1]\nstart: [node, --token, swordfish-2, --seal=swordfish6X9q]\n"
 	r := invalidRun(200)
 	r.Dir = t.TempDir()
 	r.Logs = map[string]string{r.Nodes[0]: filepath.Join(r.Dir, "db.log")}
@@ -36,6 +39,8 @@ func TestNoReportShowsAnObviousSecret(t *testing.T) {
 	for i := range r.History {
 		if r.History[i].Process >= 0 && r.History[i].Error != "" {
 			r.History[i].Error = "401: Bearer swordfish-5"
+		} else if r.History[i].Type == histories.OK {
+			r.History[i].Earlier = &[]histories.Attempt{{Error: "401: Bearer swordfish-7"}}
 		}
 	}
 	for name, write := range map[string]func(io.Writer, *Run) error{
@@ -56,8 +61,8 @@ func TestNoReportShowsAnObviousSecret(t *testing.T) {
 		}
 	}
 	for _, e := range r.masked().History {
-		if strings.Contains(e.Error, "swordfish") {
-			t.Fatalf("the time axis would show %q", e.Error)
+		if event, _ := json.Marshal(e); bytes.Contains(event, []byte("swordfish")) {
+			t.Fatalf("the time axis would show %s", event)
 		}
 	}
 	if !strings.Contains(r.Headline, "swordfish-1") || r.Inputs[0].Value != system {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	runclock "github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/observer"
@@ -83,6 +84,7 @@ func (c *cluster) observed(e histories.Event) { observer.Record(c.history, e) }
 // log adds a line to the log of a node, and lets the nemesis act on it before the node continues.
 func (c *cluster) log(node string, level slog.Level, line string) {
 	c.logs[node].Print(fmt.Sprintf("%12.6f %-5s %s", c.history.Elapsed().Seconds(), level, line))
+	line = logfile.Plain(line)
 	if run := c.phases.Load(); run != nil && c.plan.Rules { // a script looks for snapshots in the logs
 		run.Logged(node, line, false, 0)
 	}

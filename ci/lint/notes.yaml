@@ -50,7 +50,6 @@
     - "consensus: and the statuses do not prove a"
     - "deploy: no status, log line or answer has revealed"
     - "verdict: Status or LeaderLine in the adapter's Capabilities"
-    - "verdict: `leader-line` matches no line of any log, so"
     - "verdict: `status.leader` gave true for no node, so no"
     - "verdict: `status.term` selected no term in any answer, so"
     - "verdict: a working `status` or `leader-line` in the system"

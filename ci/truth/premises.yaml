@@ -225,6 +225,7 @@
     may have redirected them.
   phrases: [No recovery, No new operation succeeds at %s from %s to %s, The final reads at, do not succeed,
     did not recover, and the final reads covered, No recovery on, the answers of %s to the final reads were too long,
+    Capsize could not read the answers of %s to the final reads,
     the cluster did not take %s back as a voter that serves, "%s received no operation",
     "%s answered %s after %s, but did not receive operations for that long",
     "%s did not serve, but received operations for only %s", "%s served only %s after %s; the limit is %s",

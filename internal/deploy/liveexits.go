@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
@@ -111,9 +112,11 @@ func recordCrashes(
 			for _, line := range reply.Lines {
 				since = max(since, sizes.before(offset))
 				offset = min(offset+int64(len(line))+1, next)
-				if crashes.EndsProcess(line) {
-					found++
-					record(histories.CrashLogged, fmt.Sprintf("%.200s", line))
+				for text := range logfile.Shown(line) {
+					if crashes.EndsProcess(text) {
+						found++
+						record(histories.CrashLogged, fmt.Sprintf("%.200s", text))
+					}
 				}
 			}
 		}

@@ -106,7 +106,9 @@ func (d *Deployment) logReader(node string, needsAll bool) func(context.Context,
 				return request.From, false // the controller reports a lost agent
 			}
 			for _, line := range reply.Lines {
-				each(line)
+				for text := range logfile.Shown(line) {
+					each(text)
+				}
 			}
 			request.From = reply.Next
 			more = needsAll && reply.Size > reply.Next
@@ -135,7 +137,11 @@ func (d *Deployment) fetchLog(ctx context.Context, node string) (string, error) 
 // noteCutLog tells the reader if the agent has cut the log of a node that has stopped.
 func (d *Deployment) noteCutLog(ctx context.Context, node string) {
 	cut, err := control.Call(ctx, d.Controller, node, agent.LogCut{Process: d.Process(node).Name})
-	if err == nil && cut.Bytes > 0 { // the loss of an agent is reported elsewhere
+	switch {
+	case err != nil: // The loss of an agent is reported elsewhere.
+	case cut.Lost && d.Phases != nil: // The log itself says so only if its disk has had room again.
+		d.Phases.Env.LeaveUnchecked("the log of %s lacks %d bytes, because its file could not be written", node, cut.Bytes)
+	case cut.Bytes > 0:
 		d.record.Note("%s", launch.DescribeCut(node, logfile.Cut{Bytes: cut.Bytes, Matches: cut.Matches}))
 	}
 }

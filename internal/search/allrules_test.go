@@ -87,7 +87,7 @@ func TestWhichChecklistsKeepASearchFromBeingValid(t *testing.T) {
 		"one of four was missed":  {lines: append(held[:3:3], missed), named: []string{"elections"}},
 		"one of three was missed": {lines: append(held[:2:2], missed), want: "Too few rules"},
 		"a named one was missed":  {lines: append(held[:3:3], missed), named: []string{"late-vote"}, want: "late-vote"},
-		"one stayed undecided":    {lines: append(held[:3:3], missed), undecided: []string{"late-vote"}, want: "undecided"},
+		"one stayed undecided":    {lines: append(held[:3:3], missed), undecided: []string{"late-vote"}, want: "No attempt has decided late-vote"},
 	} {
 		s := calibrated(t, plans.Default())
 		s.subject.TriesAllRules = !c.hasBudget

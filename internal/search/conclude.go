@@ -21,7 +21,7 @@ type conclusion struct {
 	changed *changes.Set
 	// namedRules has the names with which the user has selected the rules.
 	namedRules []string
-	// undecidedRules names the rules whose runs were undecided in all attempts.
+	// undecidedRules names the rules that no attempt has tested in full.
 	undecidedRules []string
 	// ignoresIndexes is true if a test has refuted the indexes in the statuses.
 	ignoresIndexes bool

@@ -162,8 +162,8 @@ func (c *entryComparison) needsMore(elapsed, searched, suspiciousLimit time.Dura
 	return hasTests && hasTime && !c.IsNew()
 }
 
-// buildRelease builds the release on which the working copy is based, or else the one that the entries describe.
-// It returns the version, and builds nothing once it has succeeded.
+// buildRelease builds the release on which the working copy is based. If no tag names that release, it is the
+// one that the entries describe. It returns the version, and builds nothing once it has succeeded.
 func (r *releaseComparison) buildRelease(ctx context.Context) (release string, err error) {
 	r.building.Lock()
 	defer r.building.Unlock()
@@ -178,21 +178,14 @@ func (r *releaseComparison) buildRelease(ctx context.Context) (release string, e
 	r.ledger.mu.Lock()
 	plan := r.subject.Plan
 	r.ledger.mu.Unlock()
-	// The tag of a fork may name no release, so the described one is tried next.
-	candidates := []string{base}
-	if described != "" && described != base {
-		candidates = append(candidates, described)
+	// No other release may stand in for this one, because its bugs would be taken for those of the working copy's.
+	r.ledger.say("comparing with the release %s", base)
+	plan.SystemVersion = base
+	if _, err := r.subject.Runner.Describe(ctx, plan, r.out); err != nil {
+		return "", fmt.Errorf("the release %s, on which the working copy is based, cannot be built: %w", base, err)
 	}
-	for _, version := range candidates {
-		r.ledger.say("comparing with the release %s", version)
-		plan.SystemVersion = version
-		_, err = r.subject.Runner.Describe(ctx, plan, r.out)
-		if err == nil {
-			r.release = version
-			return version, nil
-		}
-	}
-	return "", err
+	r.release = base
+	return base, nil
 }
 
 // compareOnce takes one step of a comparison. It repeats the next excused test with the release, or runs a variant with

@@ -126,9 +126,8 @@ func (c *conclusion) concludeRules() {
 	}
 }
 
-// whyRulesFallShort says why a checklist without a violation does not allow the verdict valid, or returns "". It
-// tolerates a few scripts that have missed their situations, because a correct system may avoid those, and the checkers
-// have judged the runs all the same.
+// whyRulesFallShort says why a checklist without a violation does not allow the verdict valid, or returns "". A rule
+// may stay unreached only if the system lacks something for it, or if a known bug ends its test.
 func (c *conclusion) whyRulesFallShort() string {
 	lines := c.ledger.result.Rules
 	counted := countRules(lines)
@@ -142,10 +141,10 @@ func (c *conclusion) whyRulesFallShort() string {
 	switch {
 	case c.subject.TriesAllRules && len(untried) > 0:
 		return "Stopped early, before " + words.Plural(len(untried), "rule") + " had been tried"
+	case len(c.undecidedRules) > 0:
+		return "No attempt has decided " + lists.And(c.undecidedRules)
 	case mustReach && !counted.IsEnough():
 		return "Too few rules were reached"
-	case len(c.undecidedRules) > 0:
-		return fmt.Sprintf("All %d runs of %s were undecided", rulelist.MaxAttempts, lists.And(c.undecidedRules))
 	case missed >= 0:
 		return "The rule " + lines[missed].Name + " was not reached"
 	}

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/rundir"
 	"github.com/capsize-raft/capsize/internal/search/sources"
@@ -51,6 +53,13 @@ func (r *runner) runAndRecord(ctx, budget context.Context, source sources.Source
 	if err != nil {
 		return err
 	}
+	if r.lacksHistoryForFinding(o) && ctx.Err() == nil {
+		discard(o.Run.Dir)
+		o, err = r.run(ctx, t)
+		if err != nil {
+			return err
+		}
+	}
 	if t.HasDrawnValues && !o.Began() && !o.Interrupted && !o.Lost() {
 		culpritCtx := ctx
 		if len(r.subject.System.Settings) == 0 && len(r.subject.System.Sizes) == 0 {
@@ -63,6 +72,13 @@ func (r *runner) runAndRecord(ctx, budget context.Context, source sources.Source
 	}
 	r.ledger.observe(source, o)
 	return nil
+}
+
+// lacksHistoryForFinding reports whether the end of the budget has ended a simulation whose logs have a finding. Only
+// its history could show whether a fault explains that finding, so the test must run to its end. Its seed repeats it.
+func (r *runner) lacksHistoryForFinding(o *trial.Outcome) bool {
+	return o.Interrupted && !o.Stuck && !r.subject.Timing.WallClock &&
+		slices.ContainsFunc(o.Judgement.Results, checkers.Result.HasUndecidedFinding)
 }
 
 // run runs a test once, and decides whether its violation counts. The caller records or discards the outcome.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -32,19 +33,18 @@ const (
 	rulePeriod = 100 * time.Millisecond
 )
 
-// MatchesCut is a line of a log whose [Cut] has Matches.
-const MatchesCut = "[capsize cut lines here that a checker or a trigger may look for]"
-
 // Cut describes what a log lacks.
 type Cut struct {
 	Bytes int64 `json:"bytes"`
 	// Matches is true if so many lines matched a rule that not all of them were kept.
 	Matches bool `json:"matches,omitempty"`
+	// Lost is true if a write to the file has failed, so that the log may lack any line.
+	Lost bool `json:"lost,omitempty"`
 }
 
 // And returns what a log lacks that has both cuts.
 func (c Cut) And(other Cut) Cut {
-	return Cut{Bytes: c.Bytes + other.Bytes, Matches: c.Matches || other.Matches}
+	return Cut{Bytes: c.Bytes + other.Bytes, Matches: c.Matches || other.Matches, Lost: c.Lost || other.Lost}
 }
 
 // Writer appends the output of one run of a program to a log. It is not safe for concurrent use.
@@ -61,11 +61,12 @@ type Writer struct {
 	matched   *rule  // of that match
 	cut       Cut
 
-	hasMarkedMatches bool // the log has the line [MatchesCut]
+	hasMarkedMatches bool // hasMarkedMatches is true once the log has the line [matchesCut].
+	hasUnmarkedLoss  bool // hasUnmarkedLoss is true from a failed write until the log has [linesLost].
 }
 
 type rule struct {
-	words           [][]byte
+	words           []string
 	pattern, except *regexp.Regexp
 	used            int
 	last            time.Time
@@ -83,10 +84,7 @@ func New(file io.Writer, size int64, rules []Rule) (*Writer, error) {
 	w := &Writer{file: file, size: size}
 	var err error
 	for _, given := range rules {
-		r := &rule{}
-		for _, word := range given.Words {
-			r.words = append(r.words, []byte(word))
-		}
+		r := &rule{words: given.Words}
 		if r.pattern, err = regexp.Compile(given.Pattern); err == nil && given.Except != "" {
 			r.except, err = regexp.Compile(given.Except)
 		}
@@ -98,13 +96,13 @@ func New(file io.Writer, size int64, rules []Rule) (*Writer, error) {
 	return w, nil
 }
 
-func (r *rule) matches(line []byte) bool {
-	has := func(word []byte) bool { return bytes.Contains(line, word) }
-	return (len(r.words) == 0 || slices.ContainsFunc(r.words, has)) && r.pattern.Match(line) &&
-		(r.except == nil || !r.except.Match(line))
+func (r *rule) matches(line string) bool {
+	has := func(word string) bool { return strings.Contains(line, word) }
+	return (len(r.words) == 0 || slices.ContainsFunc(r.words, has)) && r.pattern.MatchString(line) &&
+		(r.except == nil || !r.except.MatchString(line))
 }
 
-// Write never fails. What the file does not take counts as cut.
+// Write never fails. What the file does not take counts as lost.
 func (w *Writer) Write(p []byte) (int, error) {
 	if w.size < HeadSize {
 		w.write(p)
@@ -129,7 +127,7 @@ func (w *Writer) Write(p []byte) (int, error) {
 
 // endLine writes the present line, or adds it to the tail.
 func (w *Writer) endLine() {
-	r := w.ruleFor(bytes.TrimSuffix(w.line, []byte("\r")))
+	r := w.ruleFor(slices.Collect(Shown(string(w.line))))
 	w.line = append(w.line, '\n')
 	if r != nil && w.hasRoomForContext(r) {
 		r.used += w.flush(bytesBefore)
@@ -153,11 +151,11 @@ func (w *Writer) hasRoomForContext(r *rule) bool {
 	return r.used < ruleBudget/4 && w.size < contextSize
 }
 
-// ruleFor returns a rule that keeps a line; nil if there is none.
-func (w *Writer) ruleFor(line []byte) *rule {
+// ruleFor returns a rule that keeps a line with these texts, or nil if there is none.
+func (w *Writer) ruleFor(shown []string) *rule {
 	refused := false
 	for _, r := range w.rules {
-		if !r.matches(line) {
+		if !slices.ContainsFunc(shown, r.matches) {
 			continue
 		}
 		if w.size < MaxSize && (r.used < ruleBudget || time.Since(r.last) > rulePeriod) {
@@ -190,7 +188,7 @@ func (w *Writer) flush(size int) int {
 		text = fmt.Appendf(text, "[capsize cut %d bytes here, because this log is longer than %d MiB]\n", w.gap, HeadSize>>20)
 	}
 	if w.cut.Matches && !w.hasMarkedMatches {
-		text = append(text, MatchesCut+"\n"...)
+		text = append(text, matchesCut+"\n"...)
 		w.hasMarkedMatches = true
 	}
 	text = append(text, w.tail...)
@@ -204,10 +202,27 @@ func (w *Writer) write(p []byte) {
 	if len(p) == 0 {
 		return
 	}
-	n, _ := w.file.Write(p)
+	w.markLoss()
+	n := 0
+	if !w.hasUnmarkedLoss {
+		n, _ = w.file.Write(p) // A short write is recorded below, whatever its reason is.
+	}
 	w.size += int64(n)
 	w.cut.Bytes += int64(len(p) - n)
 	w.midLine = p[len(p)-1] != '\n'
+	if n < len(p) {
+		w.cut.Lost = true
+		w.hasUnmarkedLoss = true
+	}
+}
+
+// markLoss tries to mark the place at which the file has failed to take some output.
+func (w *Writer) markLoss() {
+	if w.hasUnmarkedLoss {
+		n, err := io.WriteString(w.file, linesLost+"\n")
+		w.size += int64(n)
+		w.hasUnmarkedLoss = err != nil
+	}
 }
 
 // Finish writes the tail when the program has ended, and returns what was cut.
@@ -222,5 +237,6 @@ func (w *Writer) Finish() Cut {
 	default:
 		w.flush(shortTail)
 	}
+	w.markLoss()
 	return w.cut
 }

@@ -80,7 +80,7 @@ func TestALongLogKeepsItsHeadItsTailAndTheSelectedLines(t *testing.T) {
 func TestAFloodOfSelectedLinesDoesNotDisplaceThoseOfAnotherRule(t *testing.T) {
 	flood := strings.Repeat("panic: "+strings.Repeat("again ", 100)+"\n", 8000)
 	log, cut := run(t, HeadSize, flood+"leader of term 9\n"+flood)
-	if !strings.Contains(log, "\nleader of term 9\n") || !cut.Matches || !strings.Contains(log, "\n"+MatchesCut+"\n") || len(log) > 3<<20 {
+	if !strings.Contains(log, "\nleader of term 9\n") || !cut.Matches || !strings.Contains(log, "\n"+matchesCut+"\n") || len(log) > 3<<20 {
 		t.Errorf("%d bytes, %+v", len(log), cut)
 	}
 }
@@ -107,7 +107,7 @@ func TestALongLineIsKeptIfItsEndMatchesAndMarkedIfItIsCut(t *testing.T) {
 	for size, isCut := range map[int]bool{maxLine / 2: false, 2 * maxLine: true} {
 		line := "panic: " + strings.Repeat("x", size) + " the reason\n"
 		log, _ := run(t, HeadSize, filler(1000)+line+filler(3<<20))
-		if strings.Contains(log, line) == isCut || strings.Contains(log, MatchesCut) != isCut {
+		if strings.Contains(log, line) == isCut || strings.Contains(log, matchesCut) != isCut {
 			t.Errorf("a line of %d bytes: want cut and marked to be %t", size, isCut)
 		}
 	}

@@ -9,6 +9,7 @@
 package mask
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -182,8 +183,11 @@ func replaceInScalar(node *yaml.Node, child int, text string, replace replacer) 
 	} else if followsItsName(node, child) {
 		name = node.Content[child-1].Value
 	}
-	if name == "--user" && strings.Contains(value, ":") { // It has the form USER:PASSWORD.
+	if slices.Contains(loginFlags, name) && login.MatchString(value) && !numberedLogin.MatchString(value) {
 		_, value, _ = strings.Cut(value, ":")
+		name = "--user"
+	} else if isPasswordFlag(node, name) {
+		name = "password"
 	} else if isSecretName(name, true) && plainName.MatchString(name) {
 		value = scheme.ReplaceAllString(value, "")
 	} else {
@@ -195,13 +199,38 @@ func replaceInScalar(node *yaml.Node, child int, text string, replace replacer) 
 	return strings.TrimSuffix(text, value) + replace(name, value)
 }
 
+// loginFlags are the flags of curl, etcdctl and similar programs that take USER:PASSWORD.
+var loginFlags = []string{"--user", "-u", "--proxy-user", "-U"}
+
+var (
+	login = lazy.Compile(`^[^\s:/]*:.`)
+	// numberedLogin matches a user and a group, or a host and a port, which other programs take with the same flags.
+	numberedLogin = lazy.Compile(`^[\w.-]*:\d{1,5}$|^\w+://`)
+)
+
+// passwordFlags has the short flags that take a password, by the programs for which they do.
+var passwordFlags = map[string]string{
+	"redis-cli": "-a", "valkey-cli": "-a", "keydb-cli": "-a", "sshpass": "-p", "mongosh": "-p", "cqlsh": "-p",
+}
+
+// isPasswordFlag reports whether a command line has a program that takes its password with a flag.
+func isPasswordFlag(command *yaml.Node, flag string) bool {
+	return flag != "" && slices.ContainsFunc(command.Content, func(word *yaml.Node) bool {
+		return passwordFlags[path.Base(word.Value)] == flag
+	})
+}
+
 // valuePattern matches a value in a text: a quoted one, or one that ends at a space or a separator.
 const valuePattern = `(\\"[^"\\\n]*\\"|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|[^\s"'\\,;&]+)`
 
 const nameInURL = "the password of a URL"
 
 const (
-	secretWords = `pass(?:word|wd|phrase)?|pwd?|secret|token|credentials?|authorization|auth|cookie|key`
+	secretWords = `(?:pass(?:word|wd|phrase|code)?|pwd?|secret|token|cred(?:ential)?|authorization|auth|cookie|key|psk)s?` +
+		`|encrypt|pin`
+	// issuedToken matches the tokens of some common services by their prefixes, and a JSON web token.
+	issuedToken = `(?:gh[pousr]_|github_pat_|glpat-|xox[abprs]-|[sr]k_(?:live|test)_|sk-(?:proj|ant)-|hvs\.)[\w-]{10,}` +
+		`|AKIA[A-Z0-9]{16}|eyJ[\w-]{8,}\.eyJ[\w-]+\.[\w-]+`
 	namePattern = `([\w.-]*(?:` + secretWords + `))`
 )
 
@@ -214,6 +243,17 @@ var inText = []*lazy.Regexp{
 	lazy.Compile(`(?i)` + namePattern + `\\?["']?[ \t]*[=:][ \t]*\[?(?:(?:bearer|basic|token) +)?` + valuePattern),
 	lazy.Compile(`(?i)(?:^|[\s"'\[,])(--?[\w.-]*(?:` + secretWords + `))["']?(?:, ?| +)` + valuePattern),
 	lazy.Compile(`\b([Bb]earer) +([\w.~+/=-]{8,})`),
+	lazy.Compile(`\bcurl\b[^|;&\n]*? (-u) ?["']?[^\s:"']*:([^\s"']+)`),
+	lazy.Compile(`-cli\b[^|;&\n]*? (-a) +` + valuePattern),
+	lazy.Compile(`\b()(` + issuedToken + `)`),
+	// Whoever knows the path of a webhook can use it.
+	lazy.Compile(`https?://[^\s"']*?(hook)s?(?:\.[\w.-]+)?/([\w/%-]{16,})`),
+}
+
+// formNames has the names of the secrets that [inText] recognizes by their form, by the first group of their match.
+var formNames = map[string]string{
+	"://": nameInURL, ":": nameInURL, "--user": "--user", "-u": "--user", "-a": "password", "bearer": "bearer",
+	"": "token", "hook": "webhook",
 }
 
 // lineEnd matches what may follow the value of a setting in its line.
@@ -233,7 +273,9 @@ var prose = lazy.Compile(`^(token|secret|credentials?|authorization|cookie): [a-
 
 // hints are in every text that inText matches, and in every name of a secret. Looking for them is much faster.
 var hints = []string{
-	"pass", "pw", "secret", "token", "credential", "auth", "cookie", "key", "bearer", "jwt", "--user", "@",
+	"pass", "pw", "secret", "token", "cred", "auth", "cookie", "key", "psk", "bearer", "jwt", "--user", "@", "curl",
+	"-cli", "hook", "ghp_", "gho_", "ghu_", "ghs_", "ghr_", "_pat_", "glpat-", "xox", "k_live", "k_test", "sk-", "hvs.",
+	"akia", "eyj", "encrypt", "_pin", "-pin",
 }
 
 func hasHint(lower string) bool {
@@ -285,9 +327,9 @@ func replaceMatches(patterns []*lazy.Regexp, text string, isConfig bool, replace
 		for _, at := range findValues(pattern, text) {
 			name, quoted := text[at[2]:at[3]], text[at[4]:at[5]]
 			value := scheme.ReplaceAllString(strings.Trim(quoted, `"'\`), "")
-			if strings.HasPrefix(name, ":") {
-				name = nameInURL
-			} else if name != "--user" && !strings.EqualFold(name, "bearer") && !isSecretName(name, isConfig) {
+			if ofForm, isForm := formNames[strings.ToLower(name)]; isForm {
+				name = ofForm
+			} else if !isSecretName(name, isConfig) {
 				continue
 			}
 			isNextFlag := strings.HasPrefix(name, "-") && strings.HasPrefix(value, "-") && text[at[3]] != '='
@@ -305,16 +347,18 @@ func replaceMatches(patterns []*lazy.Regexp, text string, isConfig bool, replace
 
 var (
 	// secretName matches a name by its last word.
-	secretName = lazy.Compile(`(?i)(pass(word|wd|phrase)|secret|token|credentials?|authorization|cookie|` +
-		`[_.-](pass|pwd?|auth|pin|jwt)|(require|store)pass|masterauth|` +
-		`(api|access|secret|private|auth|encrypt(ion)?|signing|licen[cs]e|master|shared|account|app)[_.-]?key)$`)
+	secretName = lazy.Compile(`(?i)(pass(word|wd|phrase|code)s?|secrets?|tokens?|cred(entials?|s)|authorization|cookie|` +
+		`[_.-](pass|pwd?|auth|pin|jwt|psk)|(require|store)pass|masterauth|^encrypt|` +
+		`(api|access|secret|private|auth|encrypt(ion)?|signing|licen[cs]e|master|shared|account|app)[_.-]?keys?)$`)
+	// pluralName matches a name whose value may be a list of secrets, but also their number or a sentence about them.
+	pluralName = lazy.Compile(`(?i)(key|token|secret|password)s$`)
 	// configName matches further names in a plan or a system file. In a log or an error, a key is mostly one of the store.
 	configName   = lazy.Compile(`^(KEY|PASS|PW)$|^--?key$|[_.-](?i:key)$|[a-z]Key$|(?i:password|secret|token)`)
 	shortName    = lazy.Compile(`^(PASS|PW)$`)
 	variableName = lazy.Compile(`^[A-Z][A-Z0-9_]*_KEY$`)
 	// harmlessName matches names that only look secret: keys of a plan, the name of an etcd cluster, and settings.
-	harmlessName = lazy.Compile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?token|` +
-		`file|path|dir|ttl|timeout|name|type|length|size|tokens)$`)
+	harmlessName = lazy.Compile(`(?i)(per.key|ssh.key|public.?key|cluster.token|fencing.?tokens?|` +
+		`file|path|dir|ttl|timeout|name|type|length|size)$`)
 	// harmlessValue matches switches, templates, variables of a shell, and what is masked already.
 	harmlessValue = lazy.Compile(`^(?i:true|false|yes|no|on|off|none|null|nil|simple|jwt|)$|^\{\{|^[{\[]$|` +
 		`^\$([{(A-Z]|\d$)|` + secrets.Redacted)
@@ -345,6 +389,9 @@ func isSecretName(name string, isConfig bool) bool {
 
 func isSecretValue(name, value string, isConfig bool) bool {
 	if harmlessValue.MatchString(value) || strings.Contains(value, "secret(") {
+		return false
+	}
+	if pluralName.MatchString(name) && (secrets.IsOrdinary(value) || amount.MatchString(value)) {
 		return false
 	}
 	isSwitch := (value == "0" || value == "1") && !strings.HasSuffix(strings.ToLower(name), "password")

@@ -12,7 +12,9 @@ func TestObviousSecretsInATextAreMasked(t *testing.T) {
 		`{"password": "☠", "key": "k1"}`, `{\"client_secret\":\"☠\"}`, "Authorization: Bearer ☠", "authorization=Basic ☠",
 		"dial postgres://admin:☠@db:5432/x", "redis://:☠@db", "GET /kv?access_token=☠&key=k1", "X-Api-Key: ☠",
 		"sent Bearer ☠", "STRIPE_KEY=☠", `['node', '--password', '☠']`, "map[Authorization:[Bearer ☠ ]]", "--password=☠",
-		"--user=root:☠", "DB_PW=☠", "root:☠@tcp(db:3306)/kv",
+		"--user=root:☠", "DB_PW=☠", "root:☠@tcp(db:3306)/kv", "API_KEYS=☠", "DB_CREDS=☠", "WIFI_PSK=☠",
+		`encrypt = "☠"`, "APP_PIN=☠",
+		"curl -s -u admin:☠ http://db", "redis-cli -h db -a ☠ ping",
 	} {
 		got := new(Mask).Text(strings.ReplaceAll(text, "☠", "Zq8.v-77aB"))
 		if want := strings.ReplaceAll(text, "☠", "REDACTED"); got != want {
@@ -28,6 +30,7 @@ func TestTheVocabularyOfStoresIsNotMasked(t *testing.T) {
 		"DB_PASSWORD=secret(env:DB_PASSWORD)", "Authorization: Bearer secret(file:/run/token)", "--auth-token=simple",
 		"pg://u:secret(env:PW)@db", "last_key=k170000", "lock without a token: process 3", "go install example.org/cmd@v1.2.0",
 		"root:secret(env:PW)@tcp(db:3306)/kv", "root@tcp(db:3306)/kv", "https://git@example.test/a.git",
+		"max_tokens=4096", "docker run -u 1000:1000 image", "ls -a data", "encrypt = true", "spin=backoff",
 	} {
 		if got := new(Mask).Text(text); got != text {
 			t.Errorf("%s became %s", text, got)

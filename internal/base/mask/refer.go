@@ -194,9 +194,40 @@ func (p place) withNamedSecrets() string {
 		}
 		return adoptInText(text)
 	}
-	return p.replace(func(text string) string {
+	text := p.replace(func(text string) string {
 		return replaceInScalar(p.parent, p.child, text, adopt)
 	}, adoptInText)
+	if !p.isTemplate {
+		return text
+	}
+	for _, at := range slices.Backward(encodedLiteral.FindAllStringSubmatchIndex(text, -1)) {
+		from, to := max(at[2], at[4]), max(at[3], at[5]) // Only one of the two groups has matched.
+		text = text[:from] + p.adoptEncoded(text[:at[0]], text[from:to]) + text[to:]
+	}
+	return text
+}
+
+// encodedLiteral matches an action that only escapes or encodes a string. One of its groups is that string.
+var encodedLiteral = lazy.Compile(`\{\{-? *(?:(?:base64|query|path|json) +"([^"\\]+)"` +
+	`|"([^"\\]+)" *\| *(?:base64|query|path|json)) *-?\}\}`)
+
+// adoptEncoded returns the string of an [encodedLiteral], with a reference if the text before it names a secret.
+func (p place) adoptEncoded(before, literal string) string {
+	const sample = "sample-value"
+	name := ""
+	replaceInScalar(p.parent, p.child, action.ReplaceAllString(before, hole)+sample, func(found, value string) string {
+		if value == sample {
+			name = found
+		}
+		return value
+	})
+	if name == "" || strings.Contains(literal, "secret(") {
+		return literal
+	}
+	if user, password, isLogin := strings.Cut(literal, ":"); isLogin && strings.HasSuffix(before, "Basic ") {
+		return user + ":" + adopt("password", password)
+	}
+	return adopt(name, literal)
 }
 
 // referByValue replaces a secret in the places that have it without a name.

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 )
 
 // A run is judged by files in which its secrets are hidden. If the password is "panic", hiding it would also hide a
@@ -42,6 +43,7 @@ func (v *Values) preserve(r Reader) {
 	}
 	compiled := sync.OnceValues(func() (*regexp.Regexp, error) { return regexp.Compile(r.Pattern) })
 	v.readers = append(v.readers, reader{given: r, read: func(line string) string {
+		line = logfile.Plain(line)
 		has := func(word string) bool { return strings.Contains(line, word) }
 		if len(r.Words) > 0 && !slices.ContainsFunc(r.Words, has) {
 			return ""

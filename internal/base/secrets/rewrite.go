@@ -19,9 +19,29 @@ func RewriteTexts[T any](data T, replace func(string) string) T {
 type rewriter struct {
 	replace    func(string) string
 	keepsNames bool
+	// fields has the results of [rewriter.fieldsOf], because a history has millions of events of one type.
+	fields map[reflect.Type][]int
+}
+
+// fieldsOf returns the indexes of the fields of a struct that may have a text to rewrite.
+func (r rewriter) fieldsOf(t reflect.Type) []int {
+	indexes, isKnown := r.fields[t]
+	if isKnown {
+		return indexes
+	}
+	for field := range t.Fields() {
+		isName := r.keepsNames && field.Tag.Get("mask") == "-"
+		isNumber := field.Type.Kind() <= reflect.Complex128
+		if field.IsExported() && !isName && !isNumber {
+			indexes = append(indexes, field.Index[0])
+		}
+	}
+	r.fields[t] = indexes
+	return indexes
 }
 
 func (r rewriter) apply[T any](data T) T {
+	r.fields = make(map[reflect.Type][]int)
 	if changed := r.rewrite(reflect.ValueOf(data)); changed.IsValid() {
 		return changed.Interface().(T)
 	}
@@ -46,10 +66,7 @@ func (r rewriter) rewrite(v reflect.Value) (copied reflect.Value) {
 			copied.Elem().Set(changed)
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			if !v.Field(i).CanInterface() || r.keepsNames && v.Type().Field(i).Tag.Get("mask") == "-" {
-				continue
-			}
+		for _, i := range r.fieldsOf(v.Type()) {
 			if changed := r.rewrite(v.Field(i)); changed.IsValid() {
 				copied = copyOnce(copied, v)
 				copied.Field(i).Set(changed)

@@ -55,8 +55,17 @@ func ShortAtWord(s string, most int) string {
 	return short
 }
 
-// escapes matches the sequences by which programs colour their output on a terminal, or erase its lines.
-var escapes = lazy.Compile(`\x1b(\[[0-9;:?]*[A-Za-z]|\(B)`)
+// These are the sequences of ECMA-48 by which programs format their output on a terminal.
+const (
+	// controlSequence sets a colour, or moves or erases. Under screen and tmux, a shift follows the reset of colours.
+	controlSequence = `\[[0-?]*[ -/]*[@-~]\x0f?`
+	// systemCommand makes a link of the following text, or sets the title of the window.
+	systemCommand = `\][^\a\x1b\n]*(\a|\x1b\\)`
+	// shortSequence selects a character set, or saves or restores the cursor.
+	shortSequence = `[()][0-9A-Z]|[78]`
+)
+
+var escapes = lazy.Compile(`\x1b(` + controlSequence + `|` + systemCommand + `|` + shortSequence + `)`)
 
 // Uncoloured removes the colour codes from the output of a program.
 func Uncoloured(text string) string {

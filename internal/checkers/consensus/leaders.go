@@ -161,6 +161,9 @@ func (c claims) judge(evidence *checkers.LeadersEvidence, allowed func(group str
 func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 	for i := range events {
 		e := &events[i]
+		if e.Process == histories.Observer && e.F == histories.Led {
+			c.readClaim(e)
+		}
 		if e.Process != histories.Observer || e.Status == nil || !e.Status.Up {
 			continue
 		}
@@ -178,6 +181,15 @@ func (c claims) readStatus(events []histories.Event) (answered, loose bool) {
 		}
 	}
 	return answered, loose
+}
+
+// readClaim adds the leader of a [histories.Led] event.
+func (c claims) readClaim(e *histories.Event) {
+	if numbers, _ := e.Value.Ints(); len(numbers) == 2 {
+		c.add(uint64(numbers[1]), checkers.Leadership{
+			Term: uint64(numbers[0]), Node: e.Node, Source: "its status at " + checkers.Clock(e.Time), Group: e.Group,
+		})
+	}
 }
 
 // readLog adds the leaderships in a node's log.

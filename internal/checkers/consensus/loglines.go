@@ -157,7 +157,9 @@ func eachLine(
 	var cut error
 	err = checkers.EachWholeLine(run, ctx, path, func(number int, text string) {
 		mayBeCut := run.Virtual && len(text) > virtualLineSize || isLarge && len(text) == releasedLineSize
-		if !mayBeCut || !loglines.EndsWithValue(text, patterns...) {
+		if why := logfile.Gap(text); why != "" {
+			cut = fmt.Errorf("%s lacks lines at line %d, because %s", filepath.Base(path), number, why)
+		} else if !mayBeCut || !loglines.EndsWithValue(text, patterns...) {
 			do(number, text)
 		} else if cut == nil {
 			cut = fmt.Errorf("line %d of %s is so long that the value at its end may be incomplete; log a shorter value, "+

@@ -78,7 +78,7 @@ var table = []row{
 		excuse:  grounds.ByFact("injected-error"),
 		classes: onlyCrash, reason: (*Excuser).injectedError, allowsExit: true,
 		what: "A process stops because of an error that an active fault injects. If its output names the error, the " +
-			"process may stop up to 2 s after healing.",
+			"process may stop up to 2 s after healing. If its crash or its last line does, it may stop at any time.",
 	},
 	{
 		excuse:  grounds.ByFact("watchdog"),
@@ -138,6 +138,12 @@ var table = []row{
 			"does not prove that cause.",
 	},
 	{
+		excuse:  grounds.ByGuess("possible-handling", "allow the line with `--log-ignore` if the program expects that error"),
+		classes: onlyCrash, reason: (*Excuser).possibleHandling,
+		what: "A Python program logs the traceback of a `KeyError` or an `IndexError` that it may have caught on " +
+			"purpose, or of an error that its interpreter has ignored.",
+	},
+	{
 		excuse:  grounds.ByGuess("possible-lease-end", "state `client.lock.lease` in the system file"),
 		classes: onlySafety, reason: (*Excuser).possibleLeaseEnd,
 		what: "A lock gets a second holder after a fault, and the system file does not state its lease.",
@@ -162,7 +168,8 @@ var table = []row{
 		excuse: grounds.ByGuess("unclear-stop",
 			"add the error to the message of a deliberate stop, or list the message under `known`"),
 		classes: onlyCrash, reason: (*Excuser).unclearStop,
-		what: "A process stops during a fault, and the run does not show whether the injected error was the reason.",
+		what: "A process stops during a fault, or after it has logged the injected error, and the run does not show " +
+			"whether that error was the reason.",
 	},
 	{
 		excuse:  grounds.ByGuess("unclear-stall", "list the message of the watchdog under `known`"),
@@ -181,7 +188,7 @@ var table = []row{
 		excuse:  grounds.ByGuess("stopped-node", "settle the exit of that node first"),
 		classes: onlyLiveness, reason: (*Excuser).stoppedNode,
 		what: "Nodes time out because a node has stayed down, and the machine, a slow disk or damaged data may have " +
-			"caused its exit.",
+			"caused its exit. That includes a node that stops for an injected error only after the healing.",
 	},
 	{
 		excuse:  grounds.ByGuess("unhealed-fault", "raise `--ready-limit`, or leave out that fault"),

@@ -108,10 +108,19 @@ func (x *Excuser) stoppedNode(f *checkers.Finding) string {
 	if isNeeded(stalled) {
 		return "a watchdog may have ended " + lists.And(stalled)
 	}
+	if late := x.downAfter(f, x.isAfterHealing); isNeeded(late) {
+		return lists.And(late) + " stopped for an injected error only after the healing, so nothing has restarted it"
+	}
 	if damaged := x.downAfter(f, checkers.FollowsDamage); isNeeded(damaged) {
 		return lists.And(damaged) + " exited after a fault that a correct system may not survive"
 	}
 	return ""
+}
+
+// isAfterHealing reports whether a process has met the error of a step, and has exited when that step was over.
+func (x *Excuser) isAfterHealing(exit checkers.Finding) bool {
+	step := x.lingeringStep(&exit)
+	return step != nil && !step.Overlaps(windows.Of(&exit))
 }
 
 // downAfter returns the nodes that had a certain kind of exit before the end of a finding, and never served again.

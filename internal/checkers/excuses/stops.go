@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
@@ -67,7 +68,32 @@ func (x *Excuser) injectedError(f *checkers.Finding) string {
 			return "under " + windows.StepName(w.Fault)
 		}
 	}
+	step := x.lingeringStep(f)
+	if step == nil {
+		return ""
+	}
+	_, isCrash := crashes.Reason(f.Stop.Output)
+	if isCrash || faultspec.NamesInjectedError(crashes.LastLine(f.Stop.Output)) {
+		return "with the error of " + windows.StepName(step.Fault)
+	}
 	return ""
+}
+
+// lingeringStep returns the step whose injected error is the last trouble that a stopping process has logged, or nil.
+// That process must have run during the step, but it may have taken any time to shut down.
+func (x *Excuser) lingeringStep(f *checkers.Finding) *windows.Step {
+	if f.Stop.Untimed || !f.Stop.Cause().Is(crashes.InjectedError) {
+		return nil
+	}
+	if reason, _ := crashes.Reason(f.Stop.Output); !faultspec.NamesInjectedError(reason) {
+		return nil
+	}
+	for _, w := range slices.Backward(x.steps) {
+		if f.IsOn(w.Node) && w.MayLinger.Overlaps(windows.Of(f)) {
+			return &w
+		}
+	}
+	return nil
 }
 
 // shortestStall is the shortest delay of a slow disk for which a watchdog may end a process.
@@ -124,6 +150,9 @@ func (x *Excuser) unclearStop(f *checkers.Finding) string {
 			return "its last words do not show that it stopped at the error of " + windows.StepName(w.Fault) +
 				", which may still be the cause"
 		}
+	}
+	if step := x.lingeringStep(f); step != nil {
+		return "it may have shut down slowly after the error of " + windows.StepName(step.Fault)
 	}
 	if f.Stop.Untimed && x.Run.HistoryCut {
 		return "it may belong to a fault in the missing end of the history"
@@ -205,6 +234,17 @@ func (x *Excuser) lostConnection(f *checkers.Finding) string {
 func (*Excuser) possibleDisconnection(f *checkers.Finding) string {
 	if mayBe, _ := endedWithConnection(f.Stop); mayBe {
 		return "a thread may have ended only because its connection broke"
+	}
+	return ""
+}
+
+// possibleHandling covers an exception that correct programs catch and log too.
+//
+// A handler that lacks a key in a table of its own logs the same lines, so this is only a guess. It does not cover an
+// exception that has ended a thread.
+func (*Excuser) possibleHandling(f *checkers.Finding) string {
+	if line := f.Stop.Line; line != nil && line.Kind == string(crashes.LoggedException) {
+		return "the program may have expected that exception"
 	}
 	return ""
 }

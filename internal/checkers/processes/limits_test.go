@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
@@ -34,7 +33,7 @@ func TestNoLimitOfTheLogsHidesAViolation(t *testing.T) {
 			strings.Replace(main, "the node stops", "EIO", 1) + frames + "Caused by: java.lang.NullPointerException", checkers.Invalid,
 		},
 		"a gap in routine lines": {"[capsize cut 7 bytes here, because this log is longer than 16 MiB]", checkers.Valid},
-		"a gap in the matches":   {logfile.MatchesCut, checkers.Unknown},
+		"a gap in the matches":   {"[capsize cut lines here that a checker or a trigger may look for]", checkers.Unknown},
 	} {
 		run := checktest.ExcusedRun(t, c.log, checktest.StepOf("disk"))
 		logs := &Logs{Pattern: regexp.MustCompile("DIVERGED")}

@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
@@ -40,6 +41,18 @@ func newLoggedCrashes(x *excuses.Excuser, node string) *loggedCrashes {
 	return c
 }
 
+// counts reports whether a line is a finding. A survivable error is none if the program has handled it, or if the
+// process has exited with it, because that exit is a finding with the whole output.
+func (c *loggedCrashes) counts(forbidden *forbiddenLine) bool {
+	if !forbidden.isSurvivable() {
+		return true
+	}
+	hasEnded := func(exit checkers.Finding) bool {
+		return isPrintedIn(exit.Stop.Output, &forbidden.LogLine) && exit.Stop.Cause().Kind == crashes.ProgramError
+	}
+	return !crashes.WasHandled(forbidden.After) && !slices.ContainsFunc(c.exits, hasEnded)
+}
+
 // finding returns the finding of a line with its time.
 func (c *loggedCrashes) finding(forbidden *forbiddenLine) checkers.Finding {
 	line := &forbidden.LogLine
@@ -50,6 +63,10 @@ func (c *loggedCrashes) finding(forbidden *forbiddenLine) checkers.Finding {
 		f.Stop.Output = crashes.Excerpt(f.Stop.Output)
 	}
 	if f.Class != checkers.ClassCrash {
+		return f
+	}
+	if forbidden.isSurvivable() { // The harness records the times of crashes only.
+		f.Stop.Untimed = true
 		return f
 	}
 	exit, printed := c.takeExit(line)
@@ -92,7 +109,7 @@ func (c *loggedCrashes) takeExit(line *checkers.LogLine) (exit checkers.Finding,
 func isPrintedIn(tail []string, line *checkers.LogLine) bool {
 	for _, text := range append(lists.Filter(line.After, crashes.EndsProcess), line.Text) {
 		for _, printed := range tail {
-			start, _, isCut := strings.Cut(crashes.Plain(printed), "…")
+			start, _, isCut := strings.Cut(logfile.Plain(printed), "…")
 			isShortened := isCut && start != "" && strings.HasPrefix(text, start)
 			if isShortened || quoted(start) == text {
 				return true

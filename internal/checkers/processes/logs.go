@@ -17,8 +17,8 @@ import (
 )
 
 // Logs searches the output of the nodes for panics, data races and failed assertions. A panic has the same
-// excuses as an exit, since some programs exit that way, but no fault excuses a race. A stack trace of a handled error
-// does not count.
+// excuses as an exit, since some programs exit that way, but no fault excuses a race. An error with which no program
+// stops on purpose, such as a nil dereference, counts even if the process survives it. Other handled errors do not.
 //
 // For a process that exits before the cluster is ready, the last lines decide: a failed assertion is a violation, an
 // error about a flag, a file or an address is not.
@@ -67,48 +67,49 @@ func (l *Logs) read(ctx context.Context, found *logFindings, node string) error 
 	var last *forbiddenLine // It is judged when the lines after it are known.
 	var previous string
 	var ignored *checkers.LogLine // Only the first one is listed, because a node may print thousands.
+	var scanner crashes.Scanner
 	crashCount := 0
+	hasFinding := false
 	dump := newRequestedDump(run, node)
 	finish := func() {
-		if last != nil {
+		if last != nil && logged.counts(last) {
 			found.add(logged.finding(last))
+			hasFinding = true
 		}
 	}
 	err := checkers.EachLine(ctx, run.Logs[node], func(number int, text string) {
 		found.evidence.Lines++
-		if text == logfile.MatchesCut {
-			found.gaps = append(found.gaps, "the log of "+node+" lacks lines that may show a violation, because there were "+
-				"too many; let the node log less")
+		if why := logfile.Gap(text); why != "" {
+			found.gaps = append(found.gaps, "the log of "+node+" lacks lines that may show a violation, because "+why)
 		}
-		plain := crashes.Plain(text)
-		report := crashes.Match(plain)
+		report := scanner.Next(text)
 		kind := l.wrong(text, report)
 		if dump.has(text) && kind == forbiddenKind {
 			kind = ""
 		}
 		if kind != "" && l.ignores(text) {
-			ignored = cmp.Or(ignored, &checkers.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind})
+			ignored = cmp.Or(ignored, &checkers.LogLine{Node: node, Number: number, Text: quoted(text), Kind: kind})
 			kind = ""
 		}
-		isTaken := last != nil && last.take(number, plain, kind)
+		isTaken := last != nil && last.take(number, text, kind)
 		if kind != "" && !isTaken {
 			finish()
-			line := checkers.LogLine{Node: node, Number: number, Text: quoted(plain), Kind: kind, Ended: abort.status()}
-			last = newForbiddenLine(line, previous, plain)
+			line := checkers.LogLine{Node: node, Number: number, Text: quoted(text), Kind: kind, Ended: abort.status()}
+			last = newForbiddenLine(line, previous, text)
 			last.earlierCrashes = crashCount
 		}
 		if report != "" && crashes.EndsProcess(text) {
 			crashCount++
 		}
-		if report != "" {
+		if report != "" && !report.IsSurvivable() {
 			previous = ""
-		} else if plain != "" {
-			previous = plain
+		} else if text != "" {
+			previous = text
 		}
 	})
 	finish()
 	kind, cause := abort.crash()
-	if last == nil && kind != "" {
+	if !hasFinding && kind != "" {
 		line := checkers.LogLine{Node: node, Text: cause, Kind: string(kind), Ended: abort.status()}
 		f := logged.finding(newForbiddenLine(line, "", cause))
 		f.Stop.Ignored = l.ignores(cause)
@@ -168,12 +169,16 @@ func (f *forbiddenLine) isDistinctFrom(number int, text, kind string) bool {
 	switch {
 	case kind == "" || kind == f.Kind && kind != forbiddenKind:
 		return false
+	case f.isSurvivable():
+		return true
 	case kind == forbiddenKind:
 		isMessage := number == f.Number+1 && strings.HasSuffix(f.Text, ":")
 		return !isMessage && !crashes.ContinuesReport(text)
 	}
 	return kind == string(crashes.DataRace) || f.Kind == forbiddenKind || f.Kind == string(crashes.DataRace)
 }
+
+func (f *forbiddenLine) isSurvivable() bool { return crashes.Report(f.Kind).IsSurvivable() }
 
 func (l *Logs) ignores(line string) bool { return l.Ignore != nil && l.Ignore.MatchString(line) }
 
@@ -201,13 +206,11 @@ func (l *logFindings) add(f checkers.Finding) {
 
 // wrong returns the kind of a forbidden line, or "" for any other.
 func (l *Logs) wrong(line string, report crashes.Report) (kind string) {
-	switch {
-	case report != "":
-		return string(report)
-	case l.Pattern != nil && l.Pattern.MatchString(line):
+	isCrash := report != "" && !report.IsSurvivable()
+	if !isCrash && l.Pattern != nil && l.Pattern.MatchString(line) {
 		return forbiddenKind
 	}
-	return ""
+	return string(report)
 }
 
 func (l *logFindings) result() checkers.Result {

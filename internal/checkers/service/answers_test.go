@@ -7,6 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
+	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
 
 func TestAQuorumWhoseAnswersAreTooLongServes(t *testing.T) {
@@ -20,6 +21,18 @@ func TestAQuorumWhoseAnswersAreTooLongServes(t *testing.T) {
 		}
 		if got, _ := judged(o, t, &QuorumServes{Bound: 10 * time.Second}); got.Verdict != want {
 			t.Errorf("cut: %v: %s: %s", cut, got.Verdict, got.Summary)
+		}
+	}
+}
+
+func TestANodeWhoseAnswersCannotBeReadIsNotAccusedOfSilence(t *testing.T) {
+	for unmatched, want := range map[uint16]checkers.Verdict{503: checkers.Invalid, answers.Malformed: checkers.Unknown} {
+		run := &checkers.Run{Nodes: []string{"n1"}, History: []histories.Event{
+			{Type: histories.Invoke, Node: "n1", Final: true},
+			{Index: 1, Time: time.Minute, Type: histories.Info, Node: "n1", Final: true, Unmatched: unmatched},
+		}}
+		if got := (&Liveness{Bound: 10 * time.Second}).Check(t.Context(), run); got.Verdict != want {
+			t.Errorf("the status %d: %s: %s", unmatched, got.Verdict, got.Summary)
 		}
 	}
 }

@@ -94,6 +94,8 @@ func (l *Liveness) check(run *checkers.Run) checkers.Result {
 		switch {
 		case reads.cut && !reads.answered:
 			undecided = append(undecided, fmt.Sprintf("the answers of %s to the final reads were too long", node))
+		case reads.isMalformed && !reads.answered:
+			undecided = append(undecided, fmt.Sprintf("Capsize could not read the answers of %s to the final reads", node))
 		case r.answered && !reads.answered && reads.timeUntil(reads.openUntil) >= l.patience():
 			relapsed = append(relapsed, node)
 			lastErrors[node] = reads.errorAnswer
@@ -239,6 +241,8 @@ type recovery struct {
 	openUntil time.Duration
 	// cut is true if an answer was too long to be used.
 	cut bool
+	// isMalformed is true if the node has given an answer that Capsize could not read, which may have been a success.
+	isMalformed bool
 	// errorAnswer is the last error that the node itself returned. It only words the result.
 	errorAnswer string
 	starts      clientStarts
@@ -289,6 +293,7 @@ func recoveryOf(node string, events []histories.Event, healed, bound time.Durati
 			if invoke != nil {
 				r.openUntil, r.cut = e.Time, r.cut || e.Cut
 			}
+			r.isMalformed = r.isMalformed || e.Node == node && e.Unmatched == answers.Malformed
 			// The operation may have begun at another node, which has refused it.
 			if e.Node == node && e.Error != "" && (!answers.Lost.MatchString(e.Error) || httpErrorStatus.MatchString(e.Error)) {
 				r.errorAnswer = e.Error

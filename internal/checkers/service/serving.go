@@ -197,6 +197,14 @@ func (w *quorumWatch) begin(next serving, at time.Duration) {
 			w.evidence.Judged += lasted
 		}
 	}
+	// A silence that only the end of its quorum has ended counts too, for as long as a request has waited in it.
+	if w.trying && len(w.asked) == len(w.quorum.asked) {
+		end := w.answered
+		if w.pending > 0 {
+			end = at
+		}
+		w.evidence.Slowest = max(w.evidence.Slowest, end-w.from)
+	}
 	w.quorum, w.since, w.served = next, at, false
 	w.forget()
 }

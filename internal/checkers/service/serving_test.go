@@ -200,11 +200,6 @@ func TestAQuorumThatServesIsValid(t *testing.T) {
 			o.Clients(3, 30)
 			o.Nodes = []string{"n1", "n2", "n3"}
 		}, true},
-		"all operations were sent before the limit": {func(o *checktest.Outage) {
-			for _, node := range o.Nodes {
-				o.Asks(node, 3, 29, histories.Info, false)
-			}
-		}, true},
 		"each fault costs another election": {func(o *checktest.Outage) {
 			for id := 2; id < 5; id++ {
 				at := float64(8 * (id - 1))
@@ -220,6 +215,20 @@ func TestAQuorumThatServesIsValid(t *testing.T) {
 		c.history(o)
 		if result, _ := judged(o, t, bound); result.Verdict != checkers.Valid || result.Skipped() != c.skipped {
 			t.Errorf("%s: %s: %s", name, result.Verdict, result.Summary)
+		}
+	}
+}
+
+func TestAnOutageCountsAlthoughOnlyTheHealingEndsIt(t *testing.T) {
+	for until, want := range map[float64]checkers.Verdict{29: checkers.Unknown, 9: checkers.Valid} {
+		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
+		o.Clients(0, 2, o.Nodes...)
+		o.Injects(2, 1, "partition", checktest.Isolated, "n3")
+		for _, node := range o.Nodes {
+			o.Asks(node, 3, until, histories.Info, false)
+		}
+		if result, _ := judged(o, t, &QuorumServes{Bound: 10 * time.Second}); result.Verdict != want {
+			t.Errorf("the requests wait until %v s: %s: %s", until, result.Verdict, result.Summary)
 		}
 	}
 }

@@ -7,6 +7,7 @@ package windows
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -65,6 +66,9 @@ type Step struct {
 	Fault *histories.Fault
 	// If the fault allows the process to stop, it may do so within MayStop, and within MayReport if it names the error.
 	MayStop, MayReport Window
+	// MayLinger lasts until the first end of a process after the step has begun. If the fault injects no errors, no moment
+	// of the run belongs to it.
+	MayLinger Window
 	// GivenUp is true if the system may still make the change of the members that the step has requested.
 	GivenUp bool
 }
@@ -80,8 +84,10 @@ func Steps(run *checkers.Run, faults []histories.FaultInterval, exits []checkers
 			active := Window{MomentOfPhase(step.Events[0]), endOfStep(run, step, node)}
 			w := Step{Window: active, Node: node, Fault: step.Fault, MayStop: active, MayReport: active.Delayed()}
 			w.GivenUp = WasGivenUp(step)
+			w.MayLinger = Window{StillOpen, Moment{}}
 			if InjectsErrors(run, step.Fault) {
 				w.endAtRestart(run, step, exits)
+				w.MayLinger = Window{active.From, w.endOfProcess(run, faults, exits)}
 			}
 			windows = append(windows, w)
 		}
@@ -145,6 +151,28 @@ func (w *Step) endAtRestart(run *checkers.Run, step histories.FaultInterval, exi
 	if endedHealing && isSecond { // It cannot be the late exit of the process that got the error.
 		w.MayReport = w.MayStop
 	}
+}
+
+// endOfProcess returns when the process that has met the errors of the step has ended at the latest.
+func (w *Step) endOfProcess(run *checkers.Run, faults []histories.FaultInterval, exits []checkers.Finding) Moment {
+	end := StillOpen
+	endAt := func(m Moment) {
+		if w.From.before(m) && m.before(end) {
+			end = m
+		}
+	}
+	for _, exit := range exits {
+		if exit.IsOn(w.Node) {
+			endAt(Of(&exit).To)
+		}
+	}
+	for _, other := range faults {
+		effect := run.Faults.Of(other.Fault.Name)
+		if effect.Process == histories.ProcessEnded && slices.Contains(other.Fault.Nodes, w.Node) {
+			endAt(MomentOfPhase(other.First(histories.TookEffect)))
+		}
+	}
+	return end
 }
 
 // StepName names a step in the reason of an excuse, as in "step 3 (disk)".

@@ -7,6 +7,8 @@ import (
 	"os"
 	"regexp"
 	"slices"
+
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Sign is something by which the run directory of a violation shows its bug. It has either Has or Lacks.
@@ -33,7 +35,7 @@ func (s Sign) isIn(dir fs.FS) bool {
 	paths, _ := fs.Glob(dir, s.Files) // a malformed pattern matches nothing
 	matches := slices.ContainsFunc(paths, func(path string) bool {
 		text, err := fs.ReadFile(dir, path)
-		return err == nil && pattern.Match(text)
+		return err == nil && pattern.MatchString(words.Uncoloured(string(text)))
 	})
 	return len(paths) > 0 && matches == (s.Has != "")
 }

@@ -12,7 +12,7 @@ const (
 const (
 	PartAnswers = "answers" // The rules for the answers to clients are wrong.
 	PartRoles   = "roles"   // The condition that recognizes a leader is wrong.
-	PartIndexes = "indexes" // An index in a status is no number, so it counts as missing.
+	PartIndexes = "indexes" // A value such as an index or a revision is never found, so it counts as missing.
 )
 
 // Misreading is a mistake that is confined to [PartAnswers], [PartRoles] or [PartIndexes].

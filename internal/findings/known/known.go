@@ -54,9 +54,12 @@ const StaleUpdate = "stale-update"
 // KindOf returns the kind of an entry for the kind of a run, without the commas that would end it in YAML.
 func KindOf(runKind string) string { return strings.ReplaceAll(runKind, ",", "") }
 
-// endingKinds lists Crash and the kinds of log line that a process writes when it dies. One crash is reported both as
-// an exit and as such a line, so an entry with any of these kinds matches all of them.
-var endingKinds = []string{Crash, "panic", "fatal-error", "fatal-signal", "failed-assertion", "uncaught-exception"}
+// endingKinds lists Crash and the kinds of log line that a process writes when it or one of its threads dies. One crash
+// is reported both as an exit and as such a line, so an entry with any of these kinds matches all of them.
+var endingKinds = []string{
+	Crash, "panic", "fatal-error", "fatal-signal", "failed-assertion", "uncaught-exception", "program-error",
+	"logged-exception",
+}
 
 // logKinds lists the kinds of log line that are findings although the process may keep running.
 var logKinds = []string{"data-race", "memory-error", "line-forbidden-by-the-plan"}

@@ -16,7 +16,7 @@ import (
 )
 
 // messages is the fingerprint of all messages in a version of the protocol.
-const messages = "version 12: b8d87231"
+const messages = "version 13: 86e2ad64"
 
 func TestTheVersionRisesWhenMessagesChange(t *testing.T) {
 	shapes := []string{shapeOf(reflect.TypeFor[Reply]())}

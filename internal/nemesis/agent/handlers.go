@@ -100,7 +100,7 @@ func (c LogCut) handle(a *agent, _ uint64) (LogCutReply, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return LogCutReply{Bytes: p.cut.Bytes, Head: logfile.HeadSize, Matches: p.cut.Matches}, nil
+	return LogCutReply{Bytes: p.cut.Bytes, Head: logfile.HeadSize, Matches: p.cut.Matches, Lost: p.cut.Lost}, nil
 }
 
 func (h Hello) handle(a *agent, _ uint64) (HelloReply, error) {

@@ -18,7 +18,7 @@ import (
 
 // Version is the version of this protocol, which the controller and the agent must share. It rises whenever a request,
 // a reply or a field changes, so that an agent of another build is refused before the run instead of failing in it.
-const Version = 12
+const Version = 13
 
 // Request is a message to which an agent replies with an A. On the agent's standard input it is a line with an ID:
 // {"id":7,"do":"running","with":{"process":"db"}}. Requests may overlap.
@@ -155,6 +155,8 @@ type LogCutReply struct {
 	Head  int64 `json:"head"`  // bytes at the beginning of a log that are never cut
 	// Matches is true if so many lines matched a [clusters.LogRule] that not all of them were kept.
 	Matches bool `json:"matches,omitempty"`
+	// Lost is true if a write to the log has failed.
+	Lost bool `json:"lost,omitempty"`
 }
 
 const (

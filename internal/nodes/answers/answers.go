@@ -37,9 +37,26 @@ func (e Error) Error() string { return e.Text }
 
 // UnmatchedStatus returns the status of an answer that matches no rule, and 0 for any other error.
 func UnmatchedStatus(err error) uint16 {
+	if unread, is := errors.AsType[Unread](err); is {
+		return unread.Status
+	}
+	if _, is := errors.AsType[Unreadable](err); is {
+		return Malformed
+	}
 	answer, _ := errors.AsType[Error](err)
 	return answer.Unmatched
 }
+
+// Unread is the error of an answer that has begun to arrive, but that Capsize could not read. It may hide any result,
+// so it counts as unmatched, and not as a lost connection.
+type Unread struct {
+	// Status is [Malformed] or [Incomplete].
+	Status uint16
+	Err    error
+}
+
+func (u Unread) Error() string { return u.Err.Error() }
+func (u Unread) Unwrap() error { return u.Err }
 
 // Unreadable is the error of a request that the system has reported as successful, but whose result is missing or is
 // nothing that a client writes. The operation gets an unknown result, although the answer may be a damaged value.

@@ -10,6 +10,14 @@ import (
 // The status of an answer is one number for both transports: an HTTP status, or 1000 plus a gRPC code. Histories store
 // it in 16 bits.
 
+// These two stand for an answer that has no status on which a rule could rely. They are below all statuses of HTTP.
+const (
+	// Malformed is an answer that violates its protocol, or whose coding is unknown.
+	Malformed = 1 + iota
+	// Incomplete is an answer whose header has arrived, but whose body has not ended.
+	Incomplete
+)
+
 // These are the statuses of gRPC's standard codes.
 const (
 	GRPCOK = 1000 + iota

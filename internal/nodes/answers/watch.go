@@ -50,3 +50,16 @@ func StatusWatcher(ctx context.Context) func(error) {
 	watcher, _ := ctx.Value(statusWatcherKey{}).(func(error))
 	return watcher
 }
+
+type cutsKey struct{}
+
+// WatchCuts returns a context whose requests can ask whether a fault may have closed their connection to a node.
+func WatchCuts(ctx context.Context, mayBeCut func(node string) bool) context.Context {
+	return context.WithValue(ctx, cutsKey{}, mayBeCut)
+}
+
+// MayBeCut asks the function of [WatchCuts]. It returns false if there is none.
+func MayBeCut(ctx context.Context, node string) bool {
+	mayBeCut, isWatched := ctx.Value(cutsKey{}).(func(string) bool)
+	return isWatched && mayBeCut(node)
+}

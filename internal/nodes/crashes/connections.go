@@ -22,7 +22,7 @@ func LostConnection(lines []string) (mayBe, isCertain bool) {
 		return false, false
 	}
 	isRustThread := strings.HasPrefix(lines[0], "thread '") && !strings.HasPrefix(lines[0], "thread 'main'")
-	if !isRustThread && Match(lines[0]) != UncaughtException {
+	if !isRustThread && match(lines[0]) != UncaughtException {
 		return false, false
 	}
 	if !slices.ContainsFunc(lines, disconnected.MatchString) {
@@ -33,7 +33,7 @@ func LostConnection(lines []string) (mayBe, isCertain bool) {
 		return false, false
 	}
 	for i := 1; i < len(lines); i++ {
-		if Match(lines[i]) != "" && !brokenConnection.MatchString(Headline(lines[i:])) {
+		if match(lines[i]) != "" && !brokenConnection.MatchString(Headline(lines[i:])) {
 			return true, false // Another thread has crashed right afterwards, perhaps for another reason.
 		}
 	}

@@ -1,7 +1,7 @@
 // Package crashes reads the last output of a process, and tells why the process has stopped.
 //
 // [Read] returns a [Cause], and says whether that is certain. The table of excuses decides which causes a fault allows.
-// [Match] recognizes the single line with which a runtime reports a crash, and [Reason] finds the line to quote.
+// match recognizes the single line with which a runtime reports a crash, and [Reason] finds the line to quote.
 // [Excerpt] shortens a long output without changing its cause.
 //
 // Words are weak evidence, so the package is strict in one direction. A cause that a fault can excuse is certain only

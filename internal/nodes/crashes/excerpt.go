@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 )
 
 // MaxOutputBytes is how much of the end of its output is searched for the reason why a process has stopped.
@@ -166,7 +167,7 @@ func withoutCleanup(lines []string) []string {
 	}
 	cleanup := pythonCleanup.FindString(strings.Join(lines[first-1:], "\n"))
 	rest := lines[:len(lines)-strings.Count(cleanup, "\n")]
-	if cleanup == "" || !isThrown(Plain(rest[len(rest)-1])) {
+	if cleanup == "" || !isThrown(logfile.Plain(rest[len(rest)-1])) {
 		return lines
 	}
 	return rest

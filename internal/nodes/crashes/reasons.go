@@ -14,7 +14,7 @@ func Reason(lines []string) (reason string, isCrash bool) {
 	t := parse(lines)
 	_, o := t.read("")
 	if o.at < 0 {
-		return strings.TrimSpace(lastLine(t.lines)), false
+		return strings.TrimSpace(LastLine(t.lines)), false
 	}
 	at := o.at
 	if !o.isCrash {
@@ -23,7 +23,8 @@ func Reason(lines []string) (reason string, isCrash bool) {
 	return Headline(t.lines[o.messages[firstError(o.lines, at, o.isCrash)].at:]), o.isCrash
 }
 
-func lastLine(lines []string) string {
+// LastLine returns the last of some lines that is not empty, or "" if there is none.
+func LastLine(lines []string) string {
 	if at := lastIndex(lines, func(line string) bool { return strings.TrimSpace(line) != "" }); at >= 0 {
 		return lines[at]
 	}
@@ -121,16 +122,6 @@ func Headline(lines []string) string {
 
 func isHeading(line string) bool {
 	return strings.HasSuffix(line, ":") || strings.HasSuffix(line, "==") || strings.HasSuffix(line, "**")
-}
-
-var colourCode = lazy.Compile(`\x1b\[[0-9;:]*[mK]`)
-
-// Plain returns a line without colour codes and without a carriage return at its end.
-func Plain(line string) string {
-	if strings.Contains(line, "\x1b") {
-		line = colourCode.ReplaceAllString(line, "")
-	}
-	return strings.TrimSuffix(line, "\r")
 }
 
 // GoCrashStart returns the index of the line with which the crash of a Go program begins, or -1. That is the line

@@ -52,7 +52,7 @@ func AtStart(lines []string, signal string) (report Report, reason string) {
 	switch {
 	case slices.Contains(fatalSignals, signal):
 		return FatalSignal, reason
-	case isCrash && Match(reason) == "" && !setupError.MatchString(strings.Join(lines, "\n")):
+	case isCrash && match(reason) == "" && !setupError.MatchString(strings.Join(lines, "\n")):
 		return UncaughtException, reason
 	}
 	return "", ""

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 )
 
 // This file separates the messages in the output of a process from its stack traces, and groups them into reports. All
@@ -16,7 +17,7 @@ const (
 	statement role = iota // a line that the program has printed or logged
 	detail                // a further line of the message before it
 	heading               // a line of the runtime that says nothing itself, such as "Traceback (most recent call last):"
-	crash                 // a line that [Match] knows
+	crash                 // a line that match knows
 	thrown                // an exception, which the program may also have handled and logged
 	causing               // an exception that has caused the thrown one
 	handled               // an exception that was being handled when another was thrown, or that was suppressed
@@ -121,7 +122,7 @@ type parser struct {
 func parse(lines []string) transcript {
 	p := parser{lines: make([]string, len(lines)), cutAt: -1}
 	for i, line := range lines {
-		p.lines[i] = Plain(line)
+		p.lines[i] = logfile.Plain(line)
 	}
 	if len(lines) == lastLines && isFrame(p.lines[0]) { // Earlier releases have recorded only so many lines.
 		p.cutAt = 0
@@ -269,7 +270,7 @@ func (p *parser) readMessage(line string) {
 	case (last.role == crash || last.role == thrown) && isHeading(last.text) && !p.hasStack:
 		// The message continues on the next line, as it always does in Rust.
 		p.add(line, detail)
-	case Match(line) != "":
+	case match(line) != "":
 		m := p.add(withoutErlangStack(line), crash)
 		m.isUncaught = strings.HasPrefix(line, uncaughtPrefix) || strings.HasPrefix(line, "thread '")
 	case isThrown(line):

@@ -21,6 +21,6 @@ func Vocabulary() []string {
 		erlangConsequence, erlangEnd, interruption, storageFailure, storageAndFailure, busError, stateClaim, failureDetail,
 		twoPositions, outOfRange, stallReport, otherWait, ofWatchdog, trouble, survived, routineLevel, fatalWord,
 		checksumError, exhaustedHost, consequence, exception, namesException, programError, followsPanic, ofGoRuntime,
-		setupError, stackLine, aborted,
+		setupError, stackLine, aborted, quotedError, uncaughtHeading, pythonFrame,
 	}, (*lazy.Regexp).String)...)
 }

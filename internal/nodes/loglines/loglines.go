@@ -48,7 +48,6 @@ const FollowedSize = 64_000
 
 // EndsWithValue reports whether one of some patterns captures the end of a line. A pattern may be nil.
 func EndsWithValue(line string, patterns ...*regexp.Regexp) bool {
-	line = strings.TrimSuffix(line, "\r")
 	return slices.ContainsFunc(patterns, func(pattern *regexp.Regexp) bool {
 		if pattern == nil {
 			return false
@@ -93,7 +92,6 @@ func Parse(pattern *regexp.Regexp, line, number, value string) (r Record, ok boo
 	if pattern == nil || strings.HasSuffix(line, Restart) {
 		return r, false
 	}
-	line = strings.TrimSuffix(line, "\r")
 	match := pattern.FindStringSubmatchIndex(line)
 	if match == nil {
 		return r, false

@@ -17,7 +17,7 @@ func TestRolesAreReadAsSystemsSpellThem(t *testing.T) {
 		leads, ok bool
 	}{
 		"n1 won term 7":                                   {Record{"", 7, ""}, true, true},
-		"is StateLeader in 3\r":                           {Record{"", 3, "StateLeader"}, true, true},
+		"is StateLeader in 3":                             {Record{"", 3, "StateLeader"}, true, true},
 		"shard a is RAFT_LEADER in 3":                     {Record{"a", 3, "RAFT_LEADER"}, true, true},
 		"term 4: leader":                                  {Record{"", 4, "leader"}, true, true},
 		"term 4: preleader":                               {Record{"", 4, "preleader"}, false, true},

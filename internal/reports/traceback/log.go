@@ -10,8 +10,9 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 const (
@@ -34,7 +35,7 @@ type Log struct {
 // are looked for in the log. earlier has those of the node's earlier exits, which may end alike. If the log does not
 // have the lines, they are all that is known.
 func (l Log) OfExit(tail []string, earlier [][]string) Traceback {
-	tail = lists.Map(tail, clean)
+	tail = lists.Map(tail, logfile.Plain)
 	wanted := keyOf(tail)
 	skip := len(lists.Filter(earlier, func(other []string) bool { return slices.Equal(keyOf(other), wanted) }))
 	lines, end := l.around(func(_ int, read []string) bool {
@@ -62,13 +63,10 @@ func (l Log) OfLine(number int, known []string) Traceback {
 			return found
 		}
 	}
-	return find(lists.Map(known, clean), 0, len(known))
+	return find(lists.Map(known, logfile.Plain), 0, len(known))
 }
 
 var (
-	// uncaught matches the line with which a runtime reports an exception that has ended a thread or a task.
-	uncaught = lazy.Compile(`^(Exception in thread |Unhandled exception in thread|` +
-		`thread '[^']*'( \(\d+\))? panicked at )|Task exception was never retrieved`)
 	// ofConnection matches the exceptions that only follow from a peer that is down, or from the end of the run.
 	ofConnection = lazy.Compile(`(?i)connection|brokenpipe|timeout|timed out|socket|EOF|KeyboardInterrupt`)
 )
@@ -87,7 +85,7 @@ func (l Log) FirstException() (found Traceback, number int) {
 				return false
 			}
 			line := read[len(read)-1]
-			isHeader = (strings.Contains(line, "thread") || strings.Contains(line, "Task")) && uncaught.MatchString(line)
+			isHeader = crashes.EndsThread(line)
 			return isHeader || strings.HasPrefix(line, "Traceback (most") || n > maxLines
 		})
 		if lines == nil || at > maxLines {
@@ -110,7 +108,8 @@ func (l Log) FirstException() (found Traceback, number int) {
 }
 
 func keyOf(tail []string) []string {
-	return lists.Map(tail[:min(len(tail), matchedLines)], func(line string) string { return prefixOf(clean(line)) })
+	first := tail[:min(len(tail), matchedLines)]
+	return lists.Map(first, func(line string) string { return prefixOf(logfile.Plain(line)) })
 }
 
 func prefixOf(line string) string { return line[:min(len(line), matchedBytes)] }
@@ -147,7 +146,7 @@ func (l Log) around(isFound func(number int, read []string) bool) (lines []strin
 		if end == 0 && len(lines) == 2*linesBefore {
 			lines = slices.Delete(lines, 0, linesBefore)
 		}
-		lines = append(lines, clean(line))
+		lines = append(lines, logfile.Plain(line))
 		if end == 0 && isFound(number, lines) {
 			end = len(lines)
 		}
@@ -169,9 +168,4 @@ func readLine(reader *bufio.Reader) (string, error) {
 		err = nil
 	}
 	return line, err
-}
-
-// clean removes the colour codes and the carriage return from a line.
-func clean(line string) string {
-	return strings.TrimRight(words.Uncoloured(strings.ToValidUTF8(line, "\uFFFD")), "\r")
 }

@@ -1,5 +1,5 @@
-// Package traceback finds a crash in the log of a node, and in it the frame of the system's own code. It knows what Go,
-// Python, Rust, Java, C and C++ print, including their sanitizers and failed assertions. It decides no verdict.
+// Package traceback finds a crash in the log of a node, and in it the frame of the system's own code. The table of
+// package crashes says where a crash begins, and this package knows how its stack continues. It decides no verdict.
 package traceback
 
 import (
@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // Traceback is the output of a process that has crashed.
@@ -25,7 +26,6 @@ type Line struct {
 
 // format is how one runtime prints a crash.
 type format struct {
-	start *lazy.Regexp
 	// continues matches the further lines, besides those that are indented or empty.
 	continues *lazy.Regexp
 	// lastShown matches the line after which nothing helps to find the bug; nil: all lines do.
@@ -39,50 +39,53 @@ type format struct {
 
 var (
 	golang = &format{
-		start:     lazy.Compile(`^(panic: |fatal error: |unexpected fault address |runtime: goroutine stack exceeds)`),
 		continues: lazy.Compile(`^(goroutine \d+|created by |\[signal |runtime stack:|\.\.\.|fatal error: |\S+\(.*\)$)`),
 		message:   8,
 	}
 	python = &format{
-		start: lazy.Compile(`^(  \+ Exception Group )?Traceback \(most recent call last\):`),
 		continues: lazy.Compile(`^(Traceback \(most|During handling of the above|The above exception was|` +
 			`([a-z_]\w*\.)*[A-Z]\w*(Error|Exception|Exit|Interrupt)\b)`),
 		mayBeHandled: true,
 	}
 	java = &format{
-		start:        lazy.Compile(`^(Exception in thread "|([a-z_]\w*\.)+[A-Z][\w$]*(Exception|Error)\b)`),
 		continues:    lazy.Compile(`^Caused by: `),
 		message:      3,
 		mayBeHandled: true,
 	}
 	rust = &format{
-		start:     lazy.Compile(`^thread '[^']*'( \(\d+\))? (panicked at |has overflowed its stack)`),
 		continues: lazy.Compile(`^(stack backtrace:|note: |fatal runtime error: )`),
 		message:   1,
 	}
 	sanitizer = &format{
-		start: lazy.Compile(`^(==\d+== ?)?(ERROR|WARNING): (\w+Sanitizer: |DATA RACE)`),
 		continues: lazy.Compile(`^(==|=>|0x|SUMMARY: |Shadow byte|HINT: |Address |Thread T|Goroutine \d|` +
 			`(?i:(previous )?(atomic )?(read|write)) (of|at) |.* by thread .*:$|\w+Sanitizer)`),
 		lastShown: lazy.Compile(`^(SUMMARY: |={10,}$)`),
 	}
 	pythonFault = &format{
-		start:     lazy.Compile(`^Fatal Python error: `),
 		continues: lazy.Compile(`^(Python runtime state|Current thread |Thread 0x|Extension modules)`),
 	}
 	// native is a failed assertion of C, of glog or of GLib, an uncaught exception, or undefined behaviour.
 	native = &format{
-		start: lazy.Compile("\\bAssertion [`'].*' failed|^Assertion failed: |^F\\d{4,8} .*\\] |: assertion failed: |" +
-			`^terminate called |^libc\+\+abi: terminating|^\S+:\d+:\d+: runtime error: `),
-		continues: lazy.Compile(`^(\*\*\* |PC: |SUMMARY: |#\d+ )`),
+		continues: lazy.Compile(`^(\*\*\* |PC: |SUMMARY: |#\d+ |\S+:\d+:\d+: 0x)`),
 	}
-	formats = []*format{golang, python, java, rust, sanitizer, pythonFault, native}
+	formats = map[crashes.Stack]*format{
+		crashes.GoStack: golang, crashes.PythonStack: python, crashes.JavaStack: java, crashes.RustStack: rust,
+		crashes.SanitizerStack: sanitizer, crashes.InterpreterStack: pythonFault, crashes.NativeStack: native,
+	}
 )
+
+// beginsAt reports whether a line begins a crash in this format.
+func (f *format) beginsAt(line string) bool {
+	stack, _ := crashes.StackAt(line)
+	return formats[stack] == f
+}
 
 // block is the lines of one crash, from start to before end.
 type block struct {
 	*format
 	start, end int
+	// mayBeSurvived is true if the process may have continued, so that a later crash is the reason of its exit.
+	mayBeSurvived bool
 }
 
 // find returns the crash that has some of the lines from one index to before another, such as the last lines of a
@@ -92,7 +95,7 @@ func find(lines []string, from, to int) Traceback {
 	for at := 0; at < to; {
 		b := blockAt(lines, at)
 		at = max(at+1, b.end)
-		if b.format != nil && b.end > from && (found.format == nil || found.mayBeHandled) {
+		if b.format != nil && b.end > from && (found.format == nil || found.mayBeSurvived) {
 			found = b
 		}
 	}
@@ -107,7 +110,7 @@ func find(lines []string, from, to int) Traceback {
 		t.Lines[i].IsFrame = true
 	}
 	t.Message = strings.Trim(found.messageOf(shown, frame.first), " \t|")
-	if found.mayBeHandled && found.end < to { // the process went on, so what it wrote afterwards may be the reason
+	if found.mayBeSurvived && found.end < to { // the process went on, so what it wrote afterwards may be the reason
 		t.Lines = append(t.Lines, plainLines(lines[found.end:to])...)
 	}
 	t.Lines = shorten(t.Lines)
@@ -116,22 +119,23 @@ func find(lines []string, from, to int) Traceback {
 
 // blockAt returns the crash that begins at a line; it has no format if none does.
 func blockAt(lines []string, start int) block {
-	at := slices.IndexFunc(formats, func(f *format) bool { return f.start.MatchString(lines[start]) })
-	if at < 0 {
+	stack, report := crashes.StackAt(lines[start])
+	f := formats[stack]
+	if f == nil {
 		return block{}
 	}
-	b := block{formats[at], start, start + 1}
+	b := block{f, start, start + 1, f.mayBeHandled || report.IsSurvivable()}
 	for i := start + 1; i < len(lines); i++ {
 		line := lines[i]
 		switch {
 		case strings.TrimSpace(line) == "":
-		case b.format == python && python.start.MatchString(line) && !isChained(lines[start:i]):
+		case b.format == python && python.beginsAt(line) && !isChained(lines[start:i]):
 			return b
 		case isIndented(line) || b.continues.MatchString(line):
 			b.end = i + 1
 		case b.format == python && isIndented(lines[i-1]) && !strings.HasSuffix(lines[i-1], "---"): // the exception
 			b.end = i + 1
-		case i-start > b.message || b.format.start.MatchString(line):
+		case i-start > b.message || b.beginsAt(line):
 			return b
 		case b.format == rust:
 			b.end = i + 1
@@ -179,7 +183,7 @@ func (b block) messageOf(lines []string, frame int) string {
 	switch b.format {
 	case python:
 		for _, line := range lines[frame:] {
-			if line = groupMargin.ReplaceAllString(line, ""); !isIndented(line) && !python.start.MatchString(line) {
+			if line = groupMargin.ReplaceAllString(line, ""); !isIndented(line) && !python.beginsAt(line) {
 				return line
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 )
 
 // The files of testdata are the output of small programs, as Go 1.26, Python 3.11, Rust, OpenJDK 17 and GCC 12 print it.
@@ -65,7 +66,7 @@ func logOf(t *testing.T, parts ...[]string) Log {
 
 // tailOf returns the lines that an agent reports of an exit.
 func tailOf(lines []string) []string {
-	if crash := slices.IndexFunc(lines, golang.start.MatchString); crash >= 0 {
+	if crash := slices.IndexFunc(lines, crashes.EndsProcess); crash >= 0 {
 		return lines[crash:]
 	}
 	return lines[max(0, len(lines)-15):]

@@ -3,6 +3,7 @@ package conform
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -53,6 +54,22 @@ func TestASystemWithoutSwapsIsSentNone(t *testing.T) {
 			if f := b.test(t.Context(), g, nil); f.Outcome != want {
 				t.Errorf("%s is %s, want %s: %s", name, f.Outcome, want, f.Seen)
 			}
+		}
+	}
+}
+
+func TestWhateverIsDeclaredMustMatch(t *testing.T) {
+	for says, can := range map[string]systems.Capabilities{
+		"none has stayed silent": {VoteLine: regexp.MustCompile(`voted for (\w+)`)},
+		"vote-line: ":            {VoteLine: regexp.MustCompile(`votes for (\w+)`)},
+		"status.last: silent":    {Mistake: func() error { return errors.New("status.last: silent") }},
+	} {
+		b := guardedBench(t, func(string) error { return nil })
+		b.capabilities = can
+		b.Log = func(_ context.Context, _ string, do func(string)) { do("voted for n1") }
+		outcome, seen := declarationsMatch(t.Context(), b)
+		if !strings.HasPrefix(seen, says) || (outcome == Kept) != (says == "none has stayed silent") {
+			t.Errorf("%s: %s, want %s", outcome, seen, says)
 		}
 	}
 }

@@ -29,6 +29,7 @@ func describedOf(target *Target) (all []guarantee) {
 	if can.Stopping != nil {
 		all = append(all, guarantee{"steps-before-stop", "the steps before a graceful stop succeed", stepsBeforeStop})
 	}
+	all = append(all, ofDeclarations)
 	for _, name := range slices.Sorted(maps.Keys(can.Faults)) {
 		all = append(all, guarantee{
 			"fault-" + name, "the fault is injected and healed, can be healed again, and every node serves afterwards",

@@ -289,32 +289,41 @@ func (s *Session) DemandIdleCatchUp(ctx context.Context, after string, nodes ...
 // errLeaderLags means that the node which stays behind the others is the leader.
 var errLeaderLags = errors.New("although it leads")
 
-// awaitCatchUp is like [Session.awaitState], but gives a leader a second chance. A leader that adds no entry at the
-// start of its term learns only from the next write what is committed, so it gets that write.
+// awaitCatchUp waits until a node has applied what the most advanced node has applied now. A node may learn only from
+// the next write what is committed, if it is a follower, or a leader that adds no entry at the start of its term. So
+// it gets that write before its lag is excused.
 func (s *Session) awaitCatchUp(ctx context.Context, node string) error {
-	lag := s.awaitState(ctx, node)
-	if !errors.Is(lag, errLeaderLags) {
-		return lag
-	}
-	if err := s.Requests.DemandWrite(ctx, s.LeaderFirst(s.Present()), s.Patience()); err != nil {
-		return fmt.Errorf("%w, and no write is accepted: %w", lag, err)
-	}
-	if err := s.awaitState(ctx, node); err != nil {
-		return fmt.Errorf("even after a write: %w", err)
-	}
-	s.SetAside(grounds.ByFact("idle-leader"), "a leader has caught up only with the next write", node+": "+lag.Error())
-	return nil
-}
-
-// awaitState waits until a node has applied what the most advanced node has applied now. The result is undecided for a
-// node that is slow but advances, or that does not answer.
-func (s *Session) awaitState(ctx context.Context, node string) error {
 	var goal histories.State
 	for _, other := range probe.Except(s.Present(), node) {
 		if state, err := s.Progress.State(ctx, other); err == nil && state.At > goal.At {
 			goal = state
 		}
 	}
+	lag := s.awaitState(ctx, node, goal)
+	if lag == nil || errors.Is(lag, probe.ErrUndecided) {
+		return lag
+	}
+	excused := probe.Undecided(grounds.ByFact("idle-leader"), "a leader has caught up only with the next write",
+		node+": "+lag.Error())
+	if !errors.Is(lag, errLeaderLags) {
+		excused = s.Progress.ExcuseIdleLag(ctx, node, lag)
+	}
+	if !errors.Is(excused, probe.ErrUndecided) {
+		return lag
+	}
+	if err := s.Requests.DemandWrite(ctx, s.LeaderFirst(s.Present()), s.Patience()); err != nil {
+		return fmt.Errorf("%w, and no write is accepted: %w", lag, err)
+	}
+	if err := s.awaitState(ctx, node, goal); err != nil {
+		return fmt.Errorf("even after a write: %w", err)
+	}
+	s.SetAsideUndecided(excused)
+	return nil
+}
+
+// awaitState waits until a node has reached a state. The result is undecided for a node that is slow but advances, or
+// that does not answer.
+func (s *Session) awaitState(ctx context.Context, node string, goal histories.State) error {
 	var reached uint64
 	began := s.Clock.Now()
 	advanced := began

@@ -22,7 +22,7 @@ import (
 
 // Parse decodes a document. Several JSON values become an array, and so do the lines of any other text.
 func Parse(data []byte) (document any, isJSON bool) {
-	decoder := json.NewDecoder(usertext.NewReader(bytes.NewReader(data)))
+	decoder := json.NewDecoder(usertext.NewReader(bytes.NewReader(usertext.SpellInvalid(data))))
 	decoder.UseNumber()
 	var values []any
 	for {

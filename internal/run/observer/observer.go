@@ -59,7 +59,12 @@ type Observer struct {
 	notify        atomic.Pointer[func(schedule.Event)]
 	polled        atomic.Bool
 
-	mu      sync.Mutex
+	// recording is held from the comparison of a status until it is recorded, so that the history has the same order.
+	recording sync.Mutex
+
+	mu sync.Mutex
+	// reports counts the statuses of each node that the observer has accepted.
+	reports map[string]uint64
 	changes map[string]*histories.StatusChanges
 	// last holds the latest status that each node gave while it was up. Its field Up is cleared when the node goes down.
 	last map[string]histories.Status
@@ -81,8 +86,8 @@ type concurrentMap interface {
 func New(history History, main string) *Observer {
 	o := &Observer{
 		Leaders: schedule.Leadership{Main: main}, history: history, Snapshots: newSnapshots(history),
-		emptyNodes: new(sync.Map),
-		changes:    make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
+		emptyNodes: new(sync.Map), reports: make(map[string]uint64),
+		changes: make(map[string]*histories.StatusChanges), last: make(map[string]histories.Status),
 		newest: make(map[string]histories.Status), advanced: make(map[string]time.Duration),
 	}
 	o.lastFaultTime.Store(int64(histories.Forever))
@@ -101,25 +106,85 @@ func (o *Observer) Connect(notify func(schedule.Event), polled bool) {
 	o.notify.Store(&notify)
 }
 
-// Report records the status of a node if its role, leader or term has changed, and tells the nemesis.
-func (o *Observer) Report(node string, polled histories.Status) {
-	// A simulated process must not be killed while it holds a lock of the observer.
+// IsConnected reports whether the test has begun.
+func (o *Observer) IsConnected() bool { return o.notify.Load() != nil }
+
+// Report records the status of a node if its role, leader or term has changed, and tells the nemesis. The status must
+// be newer than all that were reported before.
+func (o *Observer) Report(node string, status histories.Status) { o.Await(node)(status) }
+
+// Await is called before a node is asked for its status, and returns the function that reports the answer.
+//
+// If another answer of the node is reported meanwhile, it is unknown which of the two is newer. The history must have
+// the statuses of a node in their order, or a term could seem to decrease. So it then gets only the claims to
+// leadership, whose order does not matter.
+func (o *Observer) Await(node string) (report func(histories.Status)) {
+	before := o.reportsOf(node)
+	return func(polled histories.Status) {
+		// A simulated process must not be killed while it holds a lock of the observer.
+		defer hooks.Leave().Enter()
+		for _, e := range o.record(node, polled, before) {
+			o.pass(e)
+		}
+	}
+}
+
+func (o *Observer) reportsOf(node string) uint64 {
 	defer hooks.Leave().Enter()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.reports[node]
+}
+
+// record records a status that was requested after a number of reports, and returns the events for the nemesis.
+func (o *Observer) record(node string, polled histories.Status, before uint64) []schedule.Event {
+	o.recording.Lock()
+	defer o.recording.Unlock()
+	if o.reportsOf(node) != before {
+		o.recordClaims(node, polled)
+		return nil
+	}
 	o.Snapshots.polled(node, polled)
 	status, changed := o.changeOf(node, polled)
 	if !changed {
-		return
+		return nil
 	}
 	events := o.Leaders.Observe(node, status)
 	Record(o.history, histories.Event{F: "status", Node: node, Status: new(status)})
-	for _, e := range events {
-		o.pass(e)
+	return events
+}
+
+// recordClaims records the terms that a status leads, unless the latest recorded status of the node leads them too.
+func (o *Observer) recordClaims(node string, polled histories.Status) {
+	known := claimsOf(o.Polled(node))
+	for _, claim := range claimsOf(polled) {
+		if !slices.Contains(known, claim) {
+			numbers := histories.Ints(int64(claim.term), int64(polled.Generation))
+			Record(o.history, histories.Event{F: histories.Led, Node: node, Group: claim.group, Value: numbers})
+		}
 	}
+}
+
+// claim says that a node leads a Raft group in a term.
+type claim struct {
+	group string
+	term  uint64
+}
+
+// claimsOf returns the claims of a status whose roles and terms are from the same moment.
+func claimsOf(status histories.Status) (claims []claim) {
+	for _, g := range append([]histories.GroupStatus{{Status: status}}, status.EachGroup()...) {
+		if status.Up && g.Role == "leader" && !g.Loose && !status.Loose {
+			claims = append(claims, claim{g.Group, g.Term})
+		}
+	}
+	return claims
 }
 
 func (o *Observer) changeOf(node string, polled histories.Status) (status histories.Status, changed bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.reports[node]++
 	if o.changes[node] == nil {
 		o.changes[node] = new(histories.StatusChanges)
 	}

@@ -1,10 +1,12 @@
 package observer
 
 import (
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 // Steps follows the steps of the nemesis, so that a check can make a demand between two faults. It is safe for
@@ -45,6 +47,9 @@ func (s *Steps) update(f *histories.Fault, now time.Duration) {
 	if own == nil {
 		return
 	}
+	if len(f.Cut) > 0 { // The links are known only once they are cut.
+		own.fault = f
+	}
 	own.tookEffect = own.tookEffect || f.Phase == histories.TookEffect
 	own.ended = histories.Forever
 	// If a step without effect has left something to undo, a further event follows.
@@ -64,4 +69,17 @@ func (s *Steps) LastActive(counts func(*histories.Fault) bool) (last time.Durati
 		}
 	}
 	return last
+}
+
+// MayHaveClosed reports whether a step may have closed the connection of a client to a node since some time. A step
+// does that if it ends the node's process or allows it to exit, or if it acts on the links of the clients.
+func (s *Steps) MayHaveClosed(node string, since time.Duration) bool {
+	last := s.LastActive(func(f *histories.Fault) bool {
+		effect := schedule.Planned{Fault: f.Name}.About().Effect
+		mayEnd := f.MayEnd || effect.Process == histories.ProcessEnded || effect.Rejoins
+		isOfClients := func(link string) bool { return link == node+">client" || link == "client>"+node }
+		mayEndNode := mayEnd && slices.Contains(f.Nodes, node)
+		return mayEndNode || slices.ContainsFunc(f.Cut, isOfClients)
+	})
+	return last > 0 && last >= since
 }

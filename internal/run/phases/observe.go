@@ -78,13 +78,13 @@ func (r *Run) startPolling(ctx context.Context) (stop func()) {
 	}
 }
 
-// watchStatus passes the statuses of a node to the observer until ctx ends.
+// watchStatus polls the status of a node until ctx ends.
 //
 // No interval could show every status that a node has had, so the checkers claim only that the statuses which it has
 // reported agree with Raft, and they judge each of these. What was acknowledged is checked by the reads instead.
 func (r *Run) watchStatus(ctx context.Context, node string, lastError *atomic.Pointer[error]) {
 	for more := true; more; more = r.Env.Sleep(ctx, r.Env.Statuses.Interval) {
-		status, err := r.Env.Statuses.Poll(ctx, node)
+		_, err := r.Env.Statuses.Poll(ctx, node)
 		if ctx.Err() != nil {
 			// The end of the run has canceled the poll, so its error says nothing about the node.
 			return
@@ -92,7 +92,6 @@ func (r *Run) watchStatus(ctx context.Context, node string, lastError *atomic.Po
 		if err != nil {
 			lastError.Store(&err)
 		}
-		r.Env.Observer.Report(node, status)
 	}
 }
 

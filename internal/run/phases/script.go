@@ -114,8 +114,7 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 	return c
 }
 
-// latestStatus asks a node for its status if that is cheap, and otherwise returns what the observer knows. It records
-// nothing, because the history must have the statuses of a node in the order in which the node has given them.
+// latestStatus asks a node for its status if that is cheap, and otherwise returns what the observer knows.
 func (r *Run) latestStatus(ctx context.Context, node string) histories.Status {
 	status := histories.Status{Up: true}
 	if r.Env.Can.Status != nil {

@@ -14,7 +14,8 @@
 // The excuse slow-progress (fact) covers a node that has not caught up but still advances when its time is over. The
 // states must still agree after healing. The excuse stale-reads-allowed (statement) lets the read of a check miss a
 // write for a while. It needs a weaker consistency model or a known stale read, and a write that stays missing is a
-// violation.
+// violation. The excuse idle-follower (fact) covers a follower whose status shows all committed entries, but a lower
+// commit index. It applies only while nobody writes.
 //
 // # Adding a check
 //

@@ -33,7 +33,7 @@ const (
 // concurrent use.
 type Statuses struct {
 	// Ask sends the bare request, without a timeout. It is nil if the adapter has no status.
-	Ask               func(ctx context.Context, node string) (histories.Status, error)
+	Ask               askStatus
 	Interval, Timeout time.Duration
 	// OnPoll, if it is set, is called with each polled status, and with the time of the history at which the poll began.
 	OnPoll func(ctx context.Context, node string, status histories.Status, asked time.Duration)
@@ -61,12 +61,29 @@ func (s *Statuses) init(e *Env) {
 	s.Timeout += time.Duration(e.Groups.Count) * timeoutPerGroup
 }
 
-// Poll asks a node for its status. It does not record the answer.
+// Poll asks a node for its status. Once the test has begun, the observer records the answer, whoever has asked.
 func (s *Statuses) Poll(ctx context.Context, node string) (histories.Status, error) {
+	return s.poll(ctx, node, s.Timeout, s.Ask)
+}
+
+// askStatus sends the bare request for the status of a node.
+type askStatus = func(ctx context.Context, node string) (histories.Status, error)
+
+func (s *Statuses) poll(
+	ctx context.Context, node string, timeout time.Duration, ask askStatus,
+) (histories.Status, error) {
 	asked := s.env.History.Elapsed()
-	status, err := s.askInTime(ctx, node)
+	report := s.env.Observer.Await(node)
+	status, err := s.askInTime(ctx, node, timeout, ask)
+	if ctx.Err() != nil && err != nil { // The caller has canceled the poll, so its error says nothing about the node.
+		return status, err
+	}
 	if ctx.Err() == nil && s.OnPoll != nil {
 		s.OnPoll(ctx, node, status, asked)
+	}
+	// Nodes that have not formed a cluster yet may each lead the first term of a cluster of its own.
+	if s.env.Observer.IsConnected() {
+		report(status)
 	}
 	return status, err
 }
@@ -77,12 +94,15 @@ func (s *Statuses) Current(ctx context.Context, node string) histories.Status {
 	return status
 }
 
-// AskWith is like Ask, but uses the caller's client if a client is needed, so that it does not wait for a poll.
-func (s *Statuses) AskWith(ctx context.Context, c *Client, node string) (histories.Status, error) {
-	if s.idle != nil {
-		return statusOf(ctx, &c.Clients, node)
+// PollWith is like [Statuses.Poll] with a longer timeout. If a client is needed, it uses the caller's, so that it does
+// not wait for another poll.
+func (s *Statuses) PollWith(ctx context.Context, c *Client, node string) (histories.Status, error) {
+	if s.idle == nil {
+		return s.poll(ctx, node, StateTimeout, s.Ask)
 	}
-	return s.Ask(ctx, node)
+	return s.poll(ctx, node, StateTimeout, func(ctx context.Context, node string) (histories.Status, error) {
+		return statusOf(ctx, &c.Clients, node)
+	})
 }
 
 // Close closes the clients that the polls have opened. A later poll opens new ones.
@@ -94,11 +114,13 @@ func (s *Statuses) Close() {
 	}
 }
 
-func (s *Statuses) askInTime(ctx context.Context, node string) (histories.Status, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+func (s *Statuses) askInTime(
+	ctx context.Context, node string, timeout time.Duration, ask askStatus,
+) (histories.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	generation := s.env.Generation.Load()
-	status, err := s.Ask(ctx, node)
+	status, err := ask(ctx, node)
 	// It is unknown whether the old or the new generation has answered.
 	if s.env.Generation.Load() != generation {
 		return histories.Status{}, errors.New("the cluster was restored or rebuilt meanwhile")

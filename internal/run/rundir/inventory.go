@@ -105,8 +105,14 @@ func (r *Run) findDamage() error {
 func (r *Run) HistoryCut() bool {
 	_, damaged := r.Damaged[r.Dir.History()]
 	isFinal := func(e histories.Event) bool { return e.Final }
-	return damaged || r.History.Truncated != "" || r.Facts.Ended.IsZero() ||
-		!r.Facts.Virtual && len(r.Facts.Problems) == 0 && !slices.ContainsFunc(r.History.Events, isFinal)
+	if damaged || r.History.Truncated != "" || r.Facts.Ended.IsZero() {
+		return true
+	}
+	// A simulator saves its history at the end of the test, but writes the logs all the time.
+	hasHung := slices.ContainsFunc(r.Facts.Failures, func(p Problem) bool { return p.Kind == NodeHung })
+	wasKilled := r.Facts.InVirtualTime() && (r.Facts.Interrupted || hasHung)
+	mustBeComplete := !r.Facts.Virtual && len(r.Facts.Problems) == 0
+	return (wasKilled || mustBeComplete) && !slices.ContainsFunc(r.History.Events, isFinal)
 }
 
 // compare returns the damage of a file that is now as another entry describes it.

@@ -204,6 +204,8 @@ func (c *adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop
 	if c.run.Can.ClientPrograms {
 		ctx = startup.Observe(ctx, c.beginStart)
 	}
+	began := c.run.History.Elapsed()
+	ctx = answers.WatchCuts(ctx, func(node string) bool { return c.run.Observer.Steps.MayHaveClosed(node, began) })
 	// A start before the operation has used none of its timeout.
 	c.startWasSlow = false
 	var asked clients.Client

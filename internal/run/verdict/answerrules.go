@@ -31,13 +31,24 @@ type unmatchedAnswers struct {
 	results, errors []*histories.Event
 }
 
-// isResult reports whether a status says that the request was executed.
+// isResult reports whether a status says that the request was executed, or may hide such an answer.
 func isResult(status uint16) bool {
-	return answers.IsSuccess(int(status)) || answers.IsNotFound(int(status))
+	return answers.IsSuccess(int(status)) || answers.IsNotFound(int(status)) || status == answers.Malformed
+}
+
+// unreadAnswers describes the answers for which no rule can be written, and says what to do about them.
+var unreadAnswers = map[uint16]struct{ name, remedy string }{
+	answers.Malformed: {"wrong form", "correct the server, or match that error in `expected-errors`"},
+	answers.Incomplete: {
+		"body missing or cut", "let the server state its length and send all of it, or match that error in `expected-errors`",
+	},
 }
 
 // describeStatus returns words such as "status 409" or "code NOT_FOUND".
 func describeStatus(status uint16) string {
+	if unread, is := unreadAnswers[status]; is {
+		return unread.name
+	}
 	return answers.StatusKey(int(status)) + " " + answers.StatusName(int(status))
 }
 
@@ -149,9 +160,10 @@ func describeUnmatched(answers []*histories.Event, when, meanings string) string
 		return ""
 	}
 	first := answers[0]
-	return fmt.Sprintf("%s could not be checked%s, first that to a %s on %s (%s): add a rule that says whether the %s "+
-		"means %s", words.Plural(len(answers), "answer"), when, first.F, first.Node, first.Error,
-		describeStatus(first.Unmatched), meanings)
+	remedy := cmp.Or(unreadAnswers[first.Unmatched].remedy,
+		"add a rule that says whether the "+describeStatus(first.Unmatched)+" means "+meanings)
+	return fmt.Sprintf("%s could not be checked%s, first that to a %s on %s (%s): %s",
+		words.Plural(len(answers), "answer"), when, first.F, first.Node, first.Error, remedy)
 }
 
 func (t *trial) noteUnmatched(j *rundir.Judgement) {

@@ -19,7 +19,6 @@ type Declared struct {
 
 	// If one of these never matches, the run gets advice: see [unmatched].
 	StatusLeader, StatusTerm string // as they are written; empty: the file lacks them
-	LeaderLine               bool
 }
 
 // minSample is the number of operations from which none with some property is no accident.

@@ -15,7 +15,8 @@ var CheckerTopics = []Topic{
 		{"state-machines", "With `--library-snapshots`, the state machines do not diverge."},
 		{"exits", "No process exits unexpectedly."},
 		{"logs", "No log shows a crash, a sanitizer's report, or a match of `--log-pattern`. Capsize recognizes the " +
-			"crashes of Go, C, C++, Rust, Java, Python, Erlang, .NET and Zig."},
+			"crashes of Go, C, C++, Rust, Java, Python, Erlang, .NET and Zig. An error such as a nil dereference counts " +
+			"even if the process survives it."},
 		{"assertions", "The assertions of an Antithesis SDK hold. An assertion that is never reached is listed, but " +
 			"is no violation. In Go, that list needs `antithesis-go-instrumentor`."},
 		{"script", "The script of a rule has reached its situation, and has seen nothing that the rule forbids."},

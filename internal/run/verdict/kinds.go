@@ -27,6 +27,8 @@ var KindTopics = []Topic{
 		{"fatal-signal", "A node logged a fatal signal."},
 		{"failed-assertion", "A node logged a failed assertion."},
 		{"uncaught-exception", "A node logged an uncaught exception."},
+		{"program-error", "A node logged an error such as a nil dereference, and its process may have survived."},
+		{"logged-exception", "A node logged an exception that it may have expected. This is never worse than unknown."},
 		{"data-race", "A race detector reported a race."},
 		{"memory-error", "A sanitizer or glibc reported a memory error."},
 		{"line-forbidden-by-the-plan", "A log line matched `--log-pattern`."},

@@ -50,7 +50,7 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2", "n3"}}, History: &histories.History{Events: c.events}}
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "any", Verdict: c.verdict, Evidence: c.evidence}}}
-		tried := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
+		tried := newTrial(t.Context(), run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
 		tried.addMistake(j, tried.mistake(j.Results), new(checkers.Run))
 		got := judging.Overall(j.Results)
 		if c.want == "" && (got != c.verdict || j.Mistake != "") {
@@ -60,7 +60,7 @@ func TestAWrongSetupLeavesNoVerdictOnTheSystem(t *testing.T) {
 			t.Errorf("%s: %+v", name, j.Results)
 		}
 		run.Facts.FormsCluster = true
-		refuted := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true}).mistake(j.Results)
+		refuted := newTrial(t.Context(), run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true}).mistake(j.Results)
 		if j.AllLead && refuted.text != "" {
 			t.Errorf("%s: after a valid control run: %s", name, refuted.text)
 		}
@@ -107,7 +107,7 @@ func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
 			f := checkers.Finding{Class: c.class, Nodes: []string{c.node}, From: c.second * time.Second, To: c.second * time.Second}
 			result := checkers.Result{Checker: c.checker, Verdict: checkers.Invalid, Evidence: &checkers.Table{}}
 			j := &rundir.Judgement{Results: []checkers.Result{result.WithFindings(f)}}
-			tried := newTrial(&rundir.Run{History: &histories.History{Events: events}}, withTimeline(run, nil).timeline,
+			tried := newTrial(t.Context(), &rundir.Run{History: &histories.History{Events: events}}, withTimeline(run, nil).timeline,
 				Options{Workload: []checkers.Checker{workload}})
 			tried.addMistake(j, tried.mistake(j.Results), run)
 			if kept := j.Results[1]; j.Mistake == "" || kept.Evidence == nil || len(kept.Findings()) != 1 {

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -61,20 +62,21 @@ var needs = []need{
 	{
 		name: rundir.NeedAnswerRules,
 		demand: "Without an active fault, every answer with the status 2xx or 404 matched an entry of `answers` in " +
-			"the system file. A 404 to a read must match an entry during faults too.",
+			"the system file. None was malformed. A 404 to a read must match an entry during faults too.",
 		lack: (*trial).unmatchedResults, title: "Answers match no rule of the system file",
 	},
 	{
 		name: rundir.NeedErrorRules,
 		demand: "Without an active fault, nearly every error matched an entry of `answers`. Ten exceptions are " +
 			"allowed, or 1 % of all answers if that is more. An outage of at least 0.1 s counts as one exception, " +
-			"however many errors it has.",
+			"however many errors it has. An answer whose body does not end is such an error too.",
 		lack: (*trial).unmatchedErrors, title: "Errors match no rule of the system file",
 	},
 	{
 		name: rundir.NeedSystemFile,
-		demand: "If the system file declares revisions, traces or compare-and-swaps, they appeared in the run. " +
-			"Only requests that got an answer can show that such a feature is missing.",
+		demand: "If the system file declares revisions, traces, compare-and-swaps or lines of the logs, they appeared in " +
+			"the run. Each selector has selected something. Only requests that got an answer can show that such a " +
+			"feature is missing.",
 		lack:  func(t *trial) string { return doubtIn(t.declared) },
 		title: "The system file tests less than it says",
 	},
@@ -97,7 +99,7 @@ type trial struct {
 	declared   rundir.Features
 }
 
-func newTrial(run *rundir.Run, line *timeline.Timeline, o Options) *trial {
+func newTrial(ctx context.Context, run *rundir.Run, line *timeline.Timeline, o Options) *trial {
 	events := run.History.Events
 	t := &trial{
 		Run: run, options: o, events: events, operations: histories.Operations(events),
@@ -106,6 +108,7 @@ func newTrial(run *rundir.Run, line *timeline.Timeline, o Options) *trial {
 	t.usage = usageOf(t.operations)
 	t.declared = o.Declared.judge(t.usage, len(run.Traces) > 0)
 	maps.Copy(t.declared, t.ownRequests())
+	t.addLines(ctx, t.declared)
 	if o.HasSystemFile {
 		t.unmatched = t.countUnmatched()
 	}

@@ -92,7 +92,7 @@ func TestTheVerdictNamesWhatIsMissing(t *testing.T) {
 	} {
 		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1", "n2"}}, History: &histories.History{Events: spelled(c.history)}}
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "linearizability", Verdict: checkers.Valid}}}
-		tried := newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
+		tried := newTrial(t.Context(), run, timeline.New(run.History.Events, nil, nil, nil), Options{HasSystemFile: true})
 		tried.addMissing(j)
 		Conclude(j)
 		tried.addCaveats(j)
@@ -108,7 +108,7 @@ func TestOnlyARunWithoutAViolationLacksSomething(t *testing.T) {
 	run := &rundir.Run{Facts: rundir.Facts{Failures: []rundir.Problem{{Kind: rundir.NodeFailed}}}, History: new(histories.History)}
 	for verdict, want := range map[checkers.Verdict]string{checkers.Unknown: "formed recovery", checkers.Invalid: ""} {
 		j := &rundir.Judgement{Results: []checkers.Result{{Checker: "liveness", Verdict: verdict}}}
-		newTrial(run, timeline.New(run.History.Events, nil, nil, nil), Options{}).addMissing(j)
+		newTrial(t.Context(), run, timeline.New(run.History.Events, nil, nil, nil), Options{}).addMissing(j)
 		if got := strings.Join(j.Missing, " "); got != want {
 			t.Errorf("%s: %q", verdict, got)
 		}

@@ -2,10 +2,11 @@ package verdict
 
 import (
 	"bytes"
-	"os"
+	"context"
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/findings/known"
@@ -62,7 +63,10 @@ func firstLogged(list known.List, run *judged) map[string]time.Duration {
 	}
 	first := make(map[string]time.Duration)
 	for node, path := range run.Logs {
-		text, _ := os.ReadFile(path)
+		var text []byte
+		_ = checkers.EachLine(context.Background(), path, func(_ int, line string) {
+			text = append(append(text, line...), '\n')
+		})
 		for _, entry := range list {
 			offset := entry.FindIn(text)
 			if offset < 0 {

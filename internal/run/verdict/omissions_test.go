@@ -27,7 +27,7 @@ func TestARunThatLeavesOutACheckIsUnknownUnlessTheUserAcceptsThat(t *testing.T) 
 			events := spelled(c.history)
 			run := &rundir.Run{Facts: rundir.Facts{Interrupted: c.isInterrupted}, History: &histories.History{Events: events}}
 			j := &rundir.Judgement{Results: []checkers.Result{{Checker: "linearizability", Verdict: checkers.Valid}}}
-			newTrial(run, timeline.New(events, nil, nil, nil), Options{AllowIncomplete: allows}).addOmission(j, c.selector)
+			newTrial(t.Context(), run, timeline.New(events, nil, nil, nil), Options{AllowIncomplete: allows}).addOmission(j, c.selector)
 			Conclude(j)
 			if j.Status != want {
 				t.Errorf("%s, incomplete checks allowed %t: %s: %s", name, allows, j.Verdict, j.Headline)

@@ -1,11 +1,9 @@
 package verdict
 
 import (
-	"bufio"
 	"cmp"
-	"os"
+	"context"
 	"regexp"
-	"slices"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -14,7 +12,7 @@ import (
 
 // unmatched returns advice on the selectors of the system file that have found no leader or no term in a run whose
 // cluster has served. unused is one of them that has certainly kept a check from running, or "" if there is none.
-func unmatched(run *rundir.Run, o Options, results []checkers.Result) (advice []string, unused string) {
+func unmatched(run *rundir.Run, o Options) (advice []string, unused string) {
 	var ok, terms int
 	answering := make(map[string]bool)
 	leaders := make(map[string]string) // This is the latest leader of each Raft group.
@@ -60,35 +58,34 @@ func unmatched(run *rundir.Run, o Options, results []checkers.Result) (advice []
 		addAdvice(hasNewLeader, "`status.term` selected no term in any answer, so terms are not checked: compare "+
 			d.StatusTerm+" with a node's answer to `status`")
 	}
-	if o.Declared.LeaderLine && o.LeaderLine != nil && len(run.Logs) > 0 && !anyLineMatches(run.Logs, o.LeaderLine) {
-		lacksLeaders := slices.ContainsFunc(results, func(r checkers.Result) bool { return r.Needs == checkers.NeedLeaders })
-		addAdvice(lacksLeaders, "`leader-line` matches no line of any log, so it reveals no leader: compare "+
-			o.LeaderLine.String()+" with nodes/*/db.log in the run directory")
-	}
 	return advice, unused
 }
 
+// addLines adds what the run has shown of the patterns by which the system file finds the roles in the logs.
+func (t *trial) addLines(ctx context.Context, features rundir.Features) {
+	if !t.options.HasSystemFile || len(t.Logs) == 0 {
+		return
+	}
+	patterns := map[string]*regexp.Regexp{"leader-line": t.options.LeaderLine, "role-line": t.options.RoleLine}
+	for key, pattern := range patterns {
+		switch {
+		case pattern == nil:
+		case anyLineMatches(ctx, t.Logs, pattern):
+			features[key] = rundir.Feature{Worked: 1}
+		case t.usage.ok >= minSample:
+			features[key] = rundir.Feature{Doubted: 1, Doubt: "`" + key + "` matches no line of any log, so it reveals no " +
+				"leader: compare " + pattern.String() + " with nodes/*/db.log in the run directory"}
+		}
+	}
+}
+
 // anyLineMatches reports whether a pattern may match a line of one of the files.
-func anyLineMatches(paths map[string]string, pattern *regexp.Regexp) bool {
+func anyLineMatches(ctx context.Context, paths map[string]string, pattern *regexp.Regexp) (matches bool) {
 	for _, path := range paths {
-		if matches, err := hasLine(path, pattern); matches || err != nil {
+		err := checkers.EachLine(ctx, path, func(_ int, line string) { matches = matches || pattern.MatchString(line) })
+		if matches || err != nil {
 			return true
 		}
 	}
 	return false
-}
-
-func hasLine(path string, pattern *regexp.Regexp) (bool, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = file.Close() }() // only read
-	lines := bufio.NewScanner(file)
-	for lines.Scan() {
-		if pattern.Match(lines.Bytes()) {
-			return true, nil
-		}
-	}
-	return false, lines.Err()
 }

@@ -91,8 +91,8 @@ func Judge(ctx context.Context, run *rundir.Run, o Options) *rundir.Judgement {
 		demoteConsequences(j, events)
 	}
 	allowForMount(j, run, evidence)
-	tried := newTrial(run, timed.timeline, o)
-	advice, unusedSelector := unmatched(run, o, j.Results)
+	tried := newTrial(ctx, run, timed.timeline, o)
+	advice, unusedSelector := unmatched(run, o)
 	if familiar.end == nil {
 		tried.addMissing(j)
 		tried.addOmission(j, unusedSelector)

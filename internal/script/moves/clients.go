@@ -72,6 +72,34 @@ func (s *Clients) Write(node string, count int) Writes {
 	return w
 }
 
+// WriteSome is like [Clients.Write] on links that lose packets, where a correct leader may time out or step down. It
+// stops at the first write that does not succeed, which ends the attempt only if no write has succeeded.
+func (s *Clients) WriteSome(node string, count int) {
+	if s.core.announce(move{kind: writes}).isReplaced {
+		s.omit(node, count)
+		return
+	}
+	front, timeout := s.nodes.frontOf(node), s.core.requestTimeout()
+	var acknowledged Writes
+	for part := range slices.Chunk(s.newKeys(count), s.concurrency) {
+		requests := lists.Map(part, func(key int64) *request { return s.send(write, front, key, timeout) })
+		if !s.core.await(timeout+s.core.cluster.Patience, func() bool { return haveEnded(requests) }) {
+			s.core.Expect(false, "a client of %s did not return", node)
+			return
+		}
+		succeeded := lists.Filter(requests, (*request).succeeded)
+		acknowledged.requests = append(acknowledged.requests, succeeded...)
+		if len(succeeded) < len(requests) {
+			break
+		}
+	}
+	s.core.Expect(acknowledged.Count() > 0, "no write at %s succeeded", node)
+	if s.core.isActive() {
+		s.noteAcknowledgement(acknowledged.requests[acknowledged.Count()-1])
+		s.core.tell("%s acknowledges %s", front, words.Plural(acknowledged.Count(), "write"))
+	}
+}
+
 // omit returns writes that are never sent, so that the script can go on as if it had made them.
 func (s *Clients) omit(node string, count int) (w Writes) {
 	for range count {
@@ -194,13 +222,23 @@ func (s *Clients) Tail(leader string, count int) Writes {
 	// storeTime is how long the leader gets to store or refuse the writes, in elections. A shorter time would overlook
 	// refusals, and a longer one uses up the time until the leader steps down.
 	const storeTime = 0.1
-	w := s.offer(leader, count)
-	w.cameLate = s.nodes.hasRoles && s.nodes.Status(leader).Role == "follower"
-	s.core.Wait(storeTime)
-	mostWereTaken := s.core.holdsNow(func() bool {
-		refusals := lists.Filter(w.requests, (*request).hasFailed)
-		return 2*len(refusals) <= count
-	})
+	// retryTime is the pause before the writes are sent again, in elections.
+	const retryTime = 0.15
+	var w Writes
+	var mostWereTaken bool
+	// A new leader may refuse requests for a while, for example until the lease of its predecessor has ended.
+	for end := s.core.now() + s.core.timeOf(winLimit); ; s.core.Wait(retryTime) {
+		w = s.offer(leader, count)
+		w.cameLate = s.nodes.hasRoles && s.nodes.Status(leader).Role == "follower"
+		s.core.Wait(storeTime)
+		mostWereTaken = s.core.holdsNow(func() bool {
+			refusals := lists.Filter(w.requests, (*request).hasFailed)
+			return 2*len(refusals) <= count
+		})
+		if mostWereTaken || s.core.now() >= end || !s.nodes.hasRoles || !s.nodes.Leads(leader) {
+			break
+		}
+	}
 	if s.links.attempt.partition != nil {
 		s.links.attempt.tail.requests = append(s.links.attempt.tail.requests, w.requests...)
 	}

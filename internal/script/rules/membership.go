@@ -192,8 +192,9 @@ func newLeaderCommitsFirst(s *moves.Player) {
 	defer s.Members.CompleteProposals(proposals)
 	observeAppend := s.Members.Appends(a)
 
-	// Isolate A, and let it append the removal of D.
-	s.Links.Delay()
+	// Isolate A, and let it append the removal of D. The delay must end first, because with it the list of the members
+	// can take longer than the nemesis waits.
+	defer s.Faults.End(s.Links.Delay())
 	s.Links.ConnectAndReset(b, c, d)
 	s.Members.Propose(proposals, d)
 	isUncommitted := observeAppend()

@@ -30,6 +30,8 @@ type Reach struct {
 	Evidence []string
 	// Unobserved says why a round is not confirmed, although the script has come to its end.
 	Unobserved string
+	// LacksRound is true if no attempt of that round has come to its end.
+	LacksRound bool
 	// Serial says why the script has sent one request at a time, if it has.
 	Serial string
 }
@@ -69,13 +71,23 @@ func (r Rule) ReachIn(history []histories.Event) Reach {
 		ofRound := lists.Filter(attempts, func(a evidence.Attempt) bool { return a.Round == round })
 		found, missing := evidenceOf(ofRound)
 		if missing != "" {
-			reach.Evidence = nil
+			reach.Unobserved = cmp.Or(reach.Unobserved, missing)
+		}
+		if !slices.ContainsFunc(ofRound, hasEnded) {
+			reach.LacksRound = true
 			reach.Unobserved = missing
-			return reach
 		}
 		reach.Evidence = append(reach.Evidence, found...)
 	}
+	if reach.Unobserved != "" {
+		reach.Evidence = nil
+	}
 	return reach
+}
+
+// hasEnded reports whether an attempt has made all its moves, or has found that the system lacks something for them.
+func hasEnded(a evidence.Attempt) bool {
+	return a.Outcome == evidence.ScriptReached || a.Outcome == evidence.ScriptUnfit
 }
 
 // forbiddenIn returns the best evidence that a run has of behaviour that the rule forbids, or nil.

@@ -180,10 +180,10 @@ func overtakenAppend(s *moves.Player) {
 	a, b, c := beginWithThree(s)
 	s.Links.Connect(a, c)
 	losing := s.Faults.Inject(moves.LosePackets, c)
-	s.Clients.Write(a, longTail)
+	s.Clients.WriteSome(a, longTail)
 	if s.Round == 1 {
 		s.Links.Delay()
-		s.Clients.Write(a, 2*shortTail)
+		s.Clients.WriteSome(a, 2*shortTail)
 	}
 
 	// Pause A, so that it cannot repair what the late appends do to C, and let them arrive.

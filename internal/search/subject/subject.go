@@ -50,9 +50,6 @@ const (
 // MinLimit is the least time that a node has to start or to recover.
 const MinLimit = 10 * time.Second
 
-// maxLimit is the longest limit that a plan accepts.
-const maxLimit = time.Hour
-
 // MinBudgetForProbes is the budget from which a search in real time probes for latent damage, which can take a minute.
 const MinBudgetForProbes = 5 * time.Minute
 
@@ -139,7 +136,7 @@ func (s *Subject) DescribeSystem() {
 }
 
 // ApplyCalibration derives the description of the system and the limits of the tests from the measurements, for a
-// number of concurrent tests. The limits are generous, because they only cost time when a system fails.
+// number of concurrent tests. A measurement is no promise, so it can only lengthen the default of a limit.
 func (s *Subject) ApplyCalibration(measured results.Calibration, parallel int) {
 	s.Calibration = &measured
 	// If no election was measured, the time of a start stands in for it, because a start includes an election.
@@ -151,21 +148,16 @@ func (s *Subject) ApplyCalibration(measured results.Calibration, parallel int) {
 	s.System.Throughput = min(max(share, min(measured.Throughput, ModestRate)), maxRate)
 	limit := limitFor(measured, election) * time.Duration(s.Timing.limitFactor)
 	if !s.Set[plankey.RecoveryLimit] {
-		s.Plan.RecoveryLimit = limit
+		s.Plan.RecoveryLimit = max(limit, plans.Default().RecoveryLimit)
 	}
 	if !s.Set[plankey.ReadyLimit] {
-		s.Plan.ReadyLimit = limit
+		s.Plan.ReadyLimit = max(limit, plans.Default().ReadyLimit)
 	}
 	if !s.System.HasDefaultLimit {
 		return
 	}
 	// A run raises its default to the recovery limit, so a fault must last that long to show that a quorum is stuck.
 	s.System.ServeWithin = max(s.System.ServeWithin, s.Plan.RecoveryLimit)
-	if !s.Set[plankey.ElectionLimit] && measured.Election > 0 {
-		// A node without a leader campaigns within two elections, so this limit does not depend on chance. It needs no
-		// limitFactor either, because the checker allows for the retries after a partition.
-		s.Plan.ElectionLimit = min(limitFor(measured, s.slowestElection()), maxLimit).String()
-	}
 }
 
 // limitFor returns the time that a system has for something that takes an election.
@@ -176,17 +168,6 @@ func limitFor(measured results.Calibration, election time.Duration) time.Duratio
 		limitInSlowOperations*measured.LatencyP99,
 		limitInStarts*measured.Start,
 	).Round(time.Second)
-}
-
-// slowestElection returns the time of an election with the slowest settings that a test can draw.
-func (s *Subject) slowestElection() time.Duration {
-	election := s.System.Election
-	for _, setting := range s.System.Settings {
-		if len(setting.Pace) > 0 {
-			election = time.Duration(float64(election) * max(1, slices.Max(setting.Pace)))
-		}
-	}
-	return election
 }
 
 // NextSeed returns the seed of the next test of this shard. The seeds of a search are consecutive, and begin at a

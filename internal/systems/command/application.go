@@ -95,6 +95,7 @@ func (r *OwnRequest) compile(spec *Spec) error {
 		return fmt.Errorf("%s: only a read has ignore and unordered, because the answers to changes are not compared", where)
 	}
 	r.step = r.SequenceStep
+	r.step.returnsBody = r.about.IsRead || len(r.Keep) > 0
 	if grpcMethodName.MatchString(r.Method) {
 		r.step.Answers = slices.Concat(r.Answers, defaultGRPCRules())
 	} else if r.Method != "" {

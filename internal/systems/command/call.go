@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -201,7 +200,9 @@ func (s *System) send(ctx context.Context, c clusters.Cluster, call *Call, in in
 }
 
 func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {
-	requester := &client{spec: s.spec, web: cmp.Or(in.web, s.web), dial: dialer(c, in.node), nodeAt: s.nodeAt(c)}
+	requester := &client{
+		spec: s.spec, web: cmp.Or(in.web, s.web), dial: dialer(c, in.node), nodeAt: s.nodeAt(c), system: s, node: in.node,
+	}
 	request, err := requester.newRequest(ctx, cmp.Or(in.port, call.Port, "client"), &call.Request, in.view)
 	if err != nil {
 		s.noteFailure(err)
@@ -210,9 +211,9 @@ func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, i
 	if in.body != nil {
 		request.Body = io.NopCloser(bytes.NewReader(in.body))
 		request.ContentLength = int64(len(in.body))
-		request.GetBody = nil
+		request.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(in.body)), nil }
 	}
-	response, answer, err := s.roundTrip(requester.web, &call.Request, request)
+	response, answer, err := requester.roundTrip(&call.Request, request)
 	if err != nil {
 		return httpAnswer{}, err
 	}
@@ -223,24 +224,6 @@ func (s *System) callHTTP(ctx context.Context, c clusters.Cluster, call *Call, i
 	}
 	_, err = requester.applyRules(&call.Request, response, answer)
 	return answer, err
-}
-
-// roundTrip sends a request once, over HTTP or gRPC, and reads the whole answer.
-func (s *System) roundTrip(over *web.Client, r *Request, request *http.Request) (*http.Response, httpAnswer, error) {
-	if r.grpc == nil {
-		response, data, err := over.Exchange(request)
-		if err != nil {
-			return nil, httpAnswer{}, err
-		}
-		return response, httpAnswer{data: data, header: response.Header, status: response.StatusCode}, nil
-	}
-	answer, err := s.grpc.exchange(over, r.grpc, request)
-	if errors.As(err, new(*histories.HarnessError)) {
-		err = fmt.Errorf("%s: %w: %w", r.where, requests.ErrUnfit, err)
-		s.failure.note(err)
-	}
-	response := &http.Response{Status: answers.StatusName(answer.status), StatusCode: answer.status, Header: answer.header}
-	return response, answer, err
 }
 
 func (s *System) callCommand(ctx context.Context, c clusters.Cluster, call *Call, in invocation) (httpAnswer, error) {

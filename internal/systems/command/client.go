@@ -175,7 +175,7 @@ func (c *client) exchange(
 		o.Request = requestid.Take(ctx, o.Request)
 	}
 	err = c.afterSteps(ctx, r, o, o, func(request *http.Request, o operation) error {
-		response, got, err := c.system.roundTrip(c.web, r, request)
+		response, got, err := c.roundTrip(r, request)
 		if err != nil {
 			return err
 		}
@@ -234,7 +234,7 @@ func (c *client) applyRules(r *Request, response *http.Response, answer httpAnsw
 // endsAfterHeader reports whether the connection was closed before any byte of a body whose length the header does not
 // state. That is how the answer of a simple server looks if a fault kills it between its two writes.
 func endsAfterHeader(response *http.Response, answer httpAnswer) bool {
-	return len(answer.data) == 0 && response.Close && response.ContentLength < 0 && response.TransferEncoding == nil
+	return len(answer.data) == 0 && web.EndsWithConnection(response)
 }
 
 // matches reports whether a rule applies to an answer, and stores the groups of its regular expression.
@@ -262,7 +262,11 @@ func (a *Answer) matches(status int, answer *httpAnswer) bool {
 func (c *client) notLeader(a *Answer, response *http.Response, answer httpAnswer) error {
 	leader := response.Header.Get("Location")
 	if a.leader.steps != nil {
-		leader, _ = a.leader.find(answer) // absent during an election
+		var err error
+		leader, err = a.leader.find(answer)
+		if err == nil || c.namesOtherNode(answer) {
+			a.leader.note(answer, err == nil)
+		}
 	}
 	return &histories.NotLeader{Leader: c.nodeAt(leader), Answer: quoteAnswer(response, answer.data)}
 }
@@ -287,6 +291,9 @@ func (a *Answer) reply(answer httpAnswer, returns result) (reply histories.Reply
 	if a.revision.steps != nil {
 		if reply.Revision, err = a.revision.integer(answer); err != nil && !errors.Is(err, errAbsent) {
 			return reply, fmt.Errorf("revision at %s: %w", a.Revision, err)
+		}
+		if a.Means == meansOK { // A key without a value need not have a revision.
+			a.revision.note(answer, err == nil)
 		}
 	}
 	if a.Means == meansNotFound || a.value.steps == nil || returns == lockToken {
@@ -333,7 +340,9 @@ func (a *Answer) refusal(answer httpAnswer) *histories.Refusal {
 		return refusal
 	}
 	// null can also mean that the answer does not say it.
-	if reply, err := a.reply(answer, number); err == nil && !reply.Value.IsNil() {
+	reply, err := a.reply(answer, number)
+	a.value.note(answer, err == nil)
+	if err == nil && !reply.Value.IsNil() {
 		refusal.Found, refusal.Said, refusal.Revision = reply.Value, true, reply.Revision
 	}
 	return refusal

@@ -72,6 +72,7 @@ func newSystem(spec *Spec) (s *System, err error) {
 		}
 		mask.LearnTemplate(t.text)
 	}
+	spec.LearnSecrets()
 	s = &System{
 		spec: spec, templates: &templates, readiness: new(readiness), roster: new(roster), kept: newKeptStore(),
 		keptByKey: newKeptStore(), grants: &lockGrants{byOwner: make(map[int64]grant)},

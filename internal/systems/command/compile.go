@@ -284,6 +284,9 @@ func (s *Status) compile(spec *Spec) (err error) {
 			return err
 		}
 	}
+	if err := checkGroups(s.match, s.term, s.members, s.last, s.commit, s.snapshot); err != nil {
+		return err
+	}
 	return s.ByGroup.compile("status", s.Match)
 }
 
@@ -388,6 +391,9 @@ func (r *Request) compileAnswers(name string) (err error) {
 			return err
 		}
 		if a.leader, err = parseSelector(where+".leader", a.Leader); err != nil {
+			return err
+		}
+		if err := checkGroups(a.match, a.value, a.revision, a.leader); err != nil {
 			return err
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"encoding/json/jsontext"
 	"sync"
+
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 // decode returns an answer for templates: decoded JSON, or a string.
@@ -23,7 +25,7 @@ var decoders = sync.Pool{New: func() any { return new(jsontext.Decoder) }}
 func decodeJSON(data []byte) (any, error) {
 	decoder := decoders.Get().(*jsontext.Decoder)
 	defer decoders.Put(decoder)
-	decoder.Reset(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	decoder.Reset(bytes.NewBuffer(usertext.SpellInvalid(data)), jsontext.AllowDuplicateNames(true))
 	return readValue(decoder)
 }
 

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
 
 func FuzzAnAnswerIsDecodedAsByPackageJSON(f *testing.F) {
@@ -18,7 +20,7 @@ func FuzzAnAnswerIsDecodedAsByPackageJSON(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var want any
-		oracle := json.NewDecoder(bytes.NewReader(data))
+		oracle := json.NewDecoder(bytes.NewReader(usertext.SpellInvalid(data)))
 		oracle.UseNumber()
 		wantErr := oracle.Decode(&want)
 		got, err := decodeJSON(data)

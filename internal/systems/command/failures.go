@@ -161,13 +161,12 @@ func (s *System) mistake() error {
 	if err := s.mistakeInAnswers(); err != nil {
 		return doubts.Misreading{Part: doubts.PartAnswers, Err: err}
 	}
-	if s.spec.Status == nil {
-		return nil
+	if s.spec.Status != nil {
+		if err := s.spec.Status.leader.mistake(true); err != nil {
+			return doubts.Misreading{Part: doubts.PartRoles, Err: err}
+		}
 	}
-	if err := s.spec.Status.leader.mistake(true); err != nil {
-		return doubts.Misreading{Part: doubts.PartRoles, Err: err}
-	}
-	if err := s.wrongIndex.get(); err != nil {
+	if err := cmp.Or(s.wrongIndex.get(), s.spec.silence()); err != nil {
 		return doubts.Misreading{Part: doubts.PartIndexes, Err: err}
 	}
 	return nil

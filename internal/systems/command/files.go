@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
 )
@@ -93,4 +96,26 @@ func filesBelow(from, to string, mode os.FileMode) (files []clusters.File, err e
 		}
 	}
 	return files, nil
+}
+
+// maxScannedBytes is the size of the largest file that is searched for secrets. A larger one is no configuration.
+const maxScannedBytes = 256 << 10
+
+// LearnSecrets hides the obvious secrets in the files that the nodes get, and returns a description of each. It skips a
+// file that cannot be read, because the install command may not have written it yet.
+func (s *Spec) LearnSecrets() (found []string) {
+	mask.LearnFields()
+	for _, f := range s.Files {
+		copied, _ := f.find(s.Directory)
+		for _, file := range copied {
+			info, err := os.Stat(file.Local)
+			if f.Template || err != nil || !info.Mode().IsRegular() || info.Size() > maxScannedBytes {
+				continue
+			}
+			if text, _ := usertext.ReadFile(file.Local); !bytes.Contains(text, []byte{0}) {
+				found = append(found, mask.LearnFile(file.Local, string(text))...)
+			}
+		}
+	}
+	return found
 }

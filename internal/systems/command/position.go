@@ -8,12 +8,13 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// withLine adds its line to a mistake whose text begins with a key of the file, such as client.get.answers[1].
+// withLine adds its line to a mistake whose text begins with a key of the file, such as client.get.answers[1]. A
+// saved copy, which a simulator gets too, has other lines than the user's file, so there the key must suffice.
 func (s *Spec) withLine(err error) error {
 	if err == nil {
 		return nil
 	}
-	if line := s.lineOf(err.Error()); line > 0 {
+	if line := s.lineOf(err.Error()); line > 0 && !isSavedCopy(s.root) {
 		return fmt.Errorf("line %d: %w", line, err)
 	}
 	return err

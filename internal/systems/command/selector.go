@@ -3,8 +3,10 @@ package command
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"net/http"
 	"strconv"
 	"strings"
@@ -58,6 +60,8 @@ type selector struct {
 	// defaultIsNull is true if 0 and "" mean that there is no value. That is how protobuf shows a field that is not set,
 	// and no client writes them.
 	defaultIsNull bool
+	// heard records whether the selector has ever found anything. It is nil if the file says that it need not.
+	heard *hearing
 }
 
 // step is a name or an index in JSON. text is its template if it depends on the operation.
@@ -76,11 +80,14 @@ func parseSelector(where, s string) (selector, error) {
 		return selector{}, nil
 	}
 	path, coding, coded := cutEncoding(s)
-	if coded && coding != "base64" {
+	if coded && coding != "base64" && coding != "optional" {
 		return selector{}, fmt.Errorf("%s: %q: want a path such as kvs.0.value, body, $1 for a group of match, "+
-			"or $NAME for a header; only base64 can follow the bar", where, s)
+			"or $NAME for a header; only base64 or optional can follow the bar", where, s)
 	}
-	p := selector{base64: coded, steps: []step{}, key: where}
+	p := selector{base64: coding == "base64", steps: []step{}, key: where}
+	if coding != "optional" {
+		p.heard = &hearing{text: s}
+	}
 	if group, ok := strings.CutPrefix(path, "$"); ok {
 		number, err := strconv.Atoi(group)
 		if err != nil && headerName.MatchString(group) {
@@ -136,11 +143,28 @@ func (p selector) find(a httpAnswer) (string, error) {
 
 func (p selector) text(found any) (string, error) {
 	text := fmt.Sprint(found)
+	if _, isNumber := found.(json.Number); isNumber && strings.ContainsAny(text, ".eE") {
+		text = asInteger(text)
+	}
 	if !p.base64 {
 		return text, nil
 	}
 	data, err := base64.StdEncoding.DecodeString(strings.Trim(text, `"`)) // A whole body may be a string in JSON.
 	return string(data), err
+}
+
+// shortFloat matches the numbers that are cheap to convert exactly.
+var shortFloat = lazy.Compile(`^-?[\d.]{1,40}([eE]\+?\d\d?)?$`)
+
+// asInteger returns a number such as 3.0 or 2.36E2 as an integer, because some libraries keep every number as a float.
+// It returns any other number unchanged.
+func asInteger(number string) string {
+	if shortFloat.MatchString(number) {
+		if exact, ok := new(big.Rat).SetString(number); ok && exact.IsInt() {
+			return exact.Num().String()
+		}
+	}
+	return number
 }
 
 // value returns the selected result of an operation. JSON's null is no value.

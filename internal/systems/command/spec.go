@@ -321,6 +321,8 @@ type Request struct {
 	grpc       *grpcMethod // nil for an HTTP request
 	// isRepeatable is true if the server removes duplicates of this request.
 	isRepeatable bool
+	// returnsBody is true for a request of an application whose result is in the body, although no rule selects it.
+	returnsBody bool
 }
 
 // Answer says what an answer means. An entry matches if all of its conditions hold.

@@ -216,7 +216,8 @@ func (s *Status) readAll(answers []httpAnswer, node string, nodeAt func(string) 
 		groups[i].Group = part.to.Group
 		groups[i].Status, _ = s.read(part, node)
 		if s.Members != "" {
-			found, _ := s.members.locate(part) // a new replica may not know them yet
+			found, err := s.members.locate(part) // a new replica may not know them yet
+			s.members.note(part, err == nil)
 			groups[i].Members = nodesOf(wordsOf(found), nodeAt)
 		}
 	}
@@ -257,8 +258,9 @@ func (s *Status) read(answer httpAnswer, node string) (histories.Status, error) 
 		*index.value, _ = index.in(answer) // a node may omit an index that it does not have yet
 	}
 	if s.term.steps != nil {
-		term, err := s.term.integer(answer)
+		term, err := s.term.noteInteger(answer)
 		if err != nil {
+			status.Loose = true // Otherwise all leaders would seem to have the same term.
 			return status, errors.Join(problem, fmt.Errorf("term at %s: %w", s.Term, err))
 		}
 		status.Term = uint64(max(term, 0))
@@ -286,7 +288,7 @@ func (i statusIndex) in(answer httpAnswer) (index uint64, found bool) {
 	if i.text == "" {
 		return 0, false
 	}
-	number, err := i.selector.integer(answer)
+	number, err := i.selector.noteInteger(answer)
 	if err != nil {
 		return 0, false
 	}

@@ -129,9 +129,9 @@ func (c *client) readStream(ctx context.Context, view watchView, updates chan<- 
 	err = c.afterSteps(ctx, r, view, o, func(request *http.Request, all operation) (err error) {
 		o = all
 		if r.grpc != nil {
-			response, unary, err = c.system.roundTrip(c.web, r, request)
+			response, unary, err = c.roundTrip(r, request)
 		} else {
-			response, err = c.web.Stream(request)
+			response, err = c.openStream(request)
 		}
 		return err
 	})

@@ -8,6 +8,7 @@ package grpccall
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -106,10 +108,10 @@ type rawAnswer struct {
 
 // send sends an encoded message to the method at a path of the call's server.
 func (c Call) send(path string, message []byte) (rawAnswer, error) {
-	url := *c.Request.URL
-	url.Path = ""
+	server := *c.Request.URL
+	server.Path = ""
 	link := &transport{call: c}
-	client := connect.NewClient(connecthttp.NewTransport(link, url.String(), connecthttp.WithGRPC(),
+	client := connect.NewClient(connecthttp.NewTransport(link, server.String(), connecthttp.WithGRPC(),
 		connecthttp.WithReadMaxBytes(c.MaxBytes)))
 	// The unknown fields of an empty message can carry any message.
 	request, response := new(emptypb.Empty), new(emptypb.Empty)
@@ -118,35 +120,48 @@ func (c Call) send(path string, message []byte) (rawAnswer, error) {
 	// sometimes arrive as an answer.
 	err := client.CallUnary(context.Background(), connect.Spec{Procedure: path}, request, response)
 	got := rawAnswer{Status: answers.GRPCOK, Metadata: link.metadata}
-	failure, _ := errors.AsType[*connect.Error](err)
+	// Only the trailers say what the server has answered. The library gives codes to its own errors too, and it prefers
+	// the details to the trailers, although a server may put any bytes there.
+	code, badCode := strconv.ParseUint(link.metadata.Get("Grpc-Status"), 10, 32)
 	switch {
 	case link.err != nil:
 		return got, link.err
+	case badCode == nil && code != 0:
+		got.Status = answers.GRPCStatus(uint32(code))
+		got.Message = decodeMessage(link.metadata.Get("Grpc-Message"))
+		if failure, is := errors.AsType[*connect.Error](err); is && uint64(failure.Code()) == code && failure.IsRemote() {
+			got.Message = cmp.Or(got.Message, failure.Message())
+			got.details = failure.Details()
+		}
 	case err == nil:
 		got.response = response.ProtoReflect().GetUnknown()
-	case failure != nil && link.hasReceived(failure.Code()):
-		got.Status = answers.GRPCStatus(uint32(failure.Code()))
-		got.Message = failure.Message()
-		got.details = failure.Details()
 	case connect.CodeOf(err) == connect.CodeResourceExhausted:
 		return got, answers.ErrTooLong
+	case link.status != http.StatusOK: // A proxy has answered in place of the server.
+		err = fmt.Errorf("the answer is not valid gRPC, but has the HTTP status %d", link.status)
+		return got, answers.Unread{Status: answers.Incomplete, Err: err}
 	default:
-		return got, fmt.Errorf("the answer is not valid gRPC: %w", protofiles.PlainError(err))
+		err = fmt.Errorf("the answer is not valid gRPC: %w", protofiles.PlainError(err))
+		return got, answers.Unread{Status: answers.Malformed, Err: err}
 	}
 	return got, nil
 }
 
-// transport sends the one request of the library, and keeps its error, which the library would turn into a status.
-type transport struct {
-	call     Call
-	metadata http.Header
-	err      error
+// decodeMessage undoes the percent-encoding of a message. By the specification, a wrong encoding must lose nothing.
+func decodeMessage(encoded string) string {
+	if message, err := url.PathUnescape(encoded); err == nil {
+		return message
+	}
+	return encoded
 }
 
-// hasReceived reports whether the server has sent an error with this code. The library gives codes to its own errors
-// too, and marks them as remote like those of the server.
-func (t *transport) hasReceived(code connect.Code) bool {
-	return code != 0 && t.metadata.Get("Grpc-Status") == strconv.FormatUint(uint64(code), 10)
+// transport sends the one request of the library, and keeps its error, which the library would turn into a status.
+type transport struct {
+	call Call
+	// status is the HTTP status of the answer, and metadata has its headers and trailers.
+	status   int
+	metadata http.Header
+	err      error
 }
 
 // Do implements [connecthttp.HTTPClient].
@@ -160,6 +175,7 @@ func (t *transport) Do(framed *http.Request) (*http.Response, error) {
 		t.err = err
 		return nil, err
 	}
+	t.status = response.StatusCode
 	t.metadata = response.Header.Clone()
 	maps.Copy(t.metadata, response.Trailer)
 	read := *response

@@ -162,8 +162,8 @@ func (c Call) errorToJSON(failure rawAnswer) ([]byte, error) {
 			return nil, err
 		}
 		details[i], err = c.toJSON(anyType, encoded)
-		if err != nil {
-			return nil, err
+		if err != nil { // The code and the message decide what the answer means, so a detail must not hide them.
+			details[i] = json.RawMessage("null")
 		}
 	}
 	code := answers.StatusName(failure.Status)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/systems/maelstrom/services"
 )
 
@@ -17,6 +18,7 @@ func identifier(id json.RawMessage) (int64, error) {
 	if bytes.Equal(id, []byte("null")) {
 		return 0, errors.New("the identifier is missing")
 	}
+	id = usertext.SpellInvalid(id)
 	var n int64
 	if json.Unmarshal(id, &n) == nil && n > math.MinInt64/2 { // the smaller ones stand for words
 		return n, nil

@@ -46,6 +46,8 @@ type directConnection struct {
 	limited io.LimitedReader
 	in      *bufio.Reader
 	out     *bufio.Writer
+	// hasAnswer is true once the first byte of the answer to the latest request has arrived.
+	hasAnswer bool
 }
 
 // exchangeDirectly is like [Client.Exchange] for a request for which isDirect holds.
@@ -58,7 +60,7 @@ func (c *Client) exchangeDirectly(request *http.Request) (*http.Response, []byte
 	spare := context.AfterFunc(ctx, func() { _ = connection.Close() }) // This ends the wait for an answer.
 	response, data, err := connection.exchange(request)
 	isSpared := spare()
-	if isSpared && err == nil && !response.Close && !request.Close && connection.in.Buffered() == 0 {
+	if isSpared && err == nil && !response.Close && !asksToClose(request) && connection.in.Buffered() == 0 {
 		c.direct.put(request.URL.Host, connection)
 		return response, data, nil
 	}
@@ -69,10 +71,19 @@ func (c *Client) exchangeDirectly(request *http.Request) (*http.Response, []byte
 	if !isSpared {
 		err = context.Cause(ctx)
 	}
-	if response != nil {
-		err = unreadAnswer(request, response, err)
+	switch {
+	case response != nil:
+		err = unreadAnswer(request, response, statusOfFailure(ctx, err), err)
+	case connection.hasAnswer:
+		err = unreadHeader(ctx, err)
 	}
 	return nil, nil, err
+}
+
+// asksToClose reports whether a request is the last one of its connection. The server need not confirm that (RFC 9112,
+// section 9.6).
+func asksToClose(request *http.Request) bool {
+	return request.Close || strings.Contains(strings.ToLower(request.Header.Get("Connection")), "close")
 }
 
 // connectDirectly returns an idle connection that the server has not closed, or else dials once. A request on a closed
@@ -96,6 +107,7 @@ func (c *Client) connectDirectly(ctx context.Context, address string) (*directCo
 
 // exchange sends a request and reads its answer. If only the body cannot be read, it returns the response too.
 func (d *directConnection) exchange(request *http.Request) (*http.Response, []byte, error) {
+	d.hasAnswer = false
 	if err := request.Write(d.out); err != nil {
 		return nil, nil, err
 	}
@@ -106,15 +118,16 @@ func (d *directConnection) exchange(request *http.Request) (*http.Response, []by
 	if _, err := d.in.Peek(1); err != nil {
 		return nil, nil, err
 	}
+	d.hasAnswer = true
 	response, err := http.ReadResponse(d.in, request)
 	for err == nil && isInterim(response.StatusCode) {
 		response, err = http.ReadResponse(d.in, request)
 	}
 	if err != nil && d.limited.N == 0 {
-		return nil, nil, fmt.Errorf("the header of the answer has more than %d bytes", maxHeaderBytes)
+		return nil, nil, fmt.Errorf("it has more than %d bytes", maxHeaderBytes)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("read the header of the answer: %w", err)
+		return nil, nil, err
 	}
 	d.limited.N = math.MaxInt64
 	response.Close = response.Close || response.StatusCode == http.StatusSwitchingProtocols

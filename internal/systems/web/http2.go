@@ -38,6 +38,10 @@ func (c *Client) ExchangeHTTP2(request *http.Request) (*http.Response, []byte, e
 	_ = connection.Close() // A request that has not begun by now can no longer be sent.
 	if ctx.Err() == nil && !errors.Is(err, answers.ErrTooLong) {
 		err = fmt.Errorf("%w: %w", errLost, err)
+		// A server may send its header before it begins to work, so a timeout after that is an ordinary one.
+		if response != nil {
+			err = answers.Unread{Status: answers.Incomplete, Err: err}
+		}
 	}
 	if !hasBegun.Load() {
 		err = fmt.Errorf("%w: %w", histories.ErrNotSent, err)

@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptrace"
+	"sync/atomic"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -64,35 +65,36 @@ func (c *Client) Close() {
 	c.http2.close()
 }
 
-// Exchange sends a request and reads the whole answer. After any error but [histories.ErrNotSent] the server may have
-// received the request. An answer that is too long is an error, because a part of it could be mistaken for the whole.
-func (c *Client) Exchange(request *http.Request) (*http.Response, []byte, error) {
+// Exchange sends a request and reads the whole answer, which it decompresses. After any error but
+// [histories.ErrNotSent] the server may have received the request. An answer that is too long is an error, because a
+// part of it could be mistaken for the whole. Any other answer that cannot be read is an [answers.Unread].
+func (c *Client) Exchange(request *http.Request) (response *http.Response, data []byte, err error) {
+	askForIdentity(request)
 	if isDirect(request) {
-		return c.exchangeDirectly(request)
+		response, data, err = c.exchangeDirectly(request)
+	} else {
+		response, data, err = c.exchangeByTransport(request)
 	}
-	response, err := c.Stream(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	data, err = contentOf(request.Context(), response, data)
+	if err != nil {
+		return nil, nil, unreadAnswer(request, response, answers.Malformed, err)
+	}
+	return response, data, nil
+}
+
+func (c *Client) exchangeByTransport(request *http.Request) (*http.Response, []byte, error) {
+	response, err := c.send(request)
 	if err != nil {
 		return nil, nil, err
 	}
 	data, err := readBody(request.Context(), response)
 	if err != nil {
-		return nil, nil, unreadAnswer(request, response, err)
+		return nil, nil, unreadAnswer(request, response, statusOfFailure(request.Context(), err), err)
 	}
 	return response, data, nil
-}
-
-// unreadAnswer returns the error of an answer of which only the header could be read.
-func unreadAnswer(request *http.Request, response *http.Response, cause error) error {
-	return fmt.Errorf("%s %s: %s: read the answer: %w", request.Method, request.URL, response.Status, cause)
-}
-
-func readBody(ctx context.Context, response *http.Response) ([]byte, error) {
-	defer func() { _ = response.Body.Close() }() // read to its end below
-	return readAll(ctx, response.Body)
-}
-
-func readAll(ctx context.Context, body io.Reader) ([]byte, error) {
-	return io.ReadAll(answers.NewReader(body).Allow(ValueAllowance(ctx)))
 }
 
 // ValueAllowance returns by how many bytes an answer may exceed [answers.MaxBytes] in a run with large values. It may
@@ -101,24 +103,46 @@ func ValueAllowance(ctx context.Context) int64 { return 3 * payload.Size(ctx) }
 
 // Stream sends a request and returns its answer as soon as the headers have arrived. The body can be read
 // until the server ends it or the request's context ends. The caller must close it.
+func (c *Client) Stream(request *http.Request) (*http.Response, error) {
+	askForIdentity(request)
+	response, err := c.send(request)
+	if err != nil || response.ContentLength == 0 {
+		return response, err
+	}
+	content, err := decompressor(response, response.Body)
+	if err != nil {
+		_ = response.Body.Close() // The first error matters.
+		return nil, unreadAnswer(request, response, statusOfFailure(request.Context(), err), err)
+	}
+	response.Body = streamedContent{content, response.Body}
+	return response, nil
+}
+
+// send returns the answer to a request with its body unread.
 //
 // [http.Transport] retries a request on a new connection if a reused one ends without an answer and the
 // method or an Idempotency-Key marks the request as idempotent. But the server may have executed it, and some
 // systems write by GET. So each request gets one connection: a second one is closed before the transport
 // writes to it.
-func (c *Client) Stream(request *http.Request) (*http.Response, error) {
+func (c *Client) send(request *http.Request) (*http.Response, error) {
 	connections := 0
-	trace := httptrace.ClientTrace{GotConn: func(got httptrace.GotConnInfo) {
-		if connections++; connections > 1 {
-			_ = got.Conn.Close()
-		}
-	}}
+	var hasBegun atomic.Bool
+	trace := httptrace.ClientTrace{
+		GotConn: func(got httptrace.GotConnInfo) {
+			if connections++; connections > 1 {
+				_ = got.Conn.Close()
+			}
+		},
+		GotFirstResponseByte: func() { hasBegun.Store(true) },
+	}
 	response, err := c.transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(request.Context(), &trace)))
 	switch {
 	case err != nil && connections == 0:
 		return nil, fmt.Errorf("%w: %w", histories.ErrNotSent, err)
 	case err != nil && connections > 1:
 		return nil, errLost
+	case err != nil && hasBegun.Load():
+		return nil, unreadHeader(request.Context(), err)
 	}
 	return response, err
 }

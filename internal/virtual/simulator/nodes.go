@@ -223,8 +223,10 @@ func (t *test) start(name string, process clusters.Process) {
 		Variables: t.variables, Main: t.main, Trace: process.Trace, Traced: t.followTrace(name),
 		Output: func(line string) {
 			n.print(line)
-			t.phases.Logged(name, line, !t.history.HasBegun(), 0)
-			t.nemesis.Happened(schedule.Event{Node: name, Log: line})
+			for text := range logfile.Shown(line) {
+				t.phases.Logged(name, text, !t.history.HasBegun(), 0)
+				t.nemesis.Happened(schedule.Event{Node: name, Log: text})
+			}
 		},
 		Exited: func(code int, refused string) { t.exited(n, code, refused) },
 	})

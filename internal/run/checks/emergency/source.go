@@ -118,9 +118,7 @@ func (e *emergency) leadingTerm(ctx context.Context, sender *probe.Client, node 
 	if e.Statuses.Ask == nil {
 		return 0, errors.New("the nodes report no status")
 	}
-	ctx, cancel := context.WithTimeout(ctx, probe.StateTimeout)
-	defer cancel()
-	status, err := e.Statuses.AskWith(ctx, sender, node)
+	status, err := e.Statuses.PollWith(ctx, sender, node)
 	if err == nil && status.Role != "leader" {
 		err = fmt.Errorf("%s does not lead", node)
 	}

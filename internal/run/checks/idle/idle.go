@@ -7,6 +7,7 @@ package idle
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -35,12 +36,33 @@ func (c Check) DemandCatchUp(ctx context.Context, node string) follow.Answer {
 			continue
 		}
 		hasReached := c.Progress.Toward(ctx, node, goal, source.ofNode)
-		if c.Demands.Eventually(ctx, probe.IdleCatchUp, node, c.DemandLimit(), hasReached) {
-			return follow.Yes
-		}
-		return follow.No
+		return c.demand(ctx, node, hasReached)
 	}
 	return follow.Unknown
+}
+
+// demand waits until a node has caught up, and records the result.
+func (c Check) demand(ctx context.Context, node string, hasReached func() error) follow.Answer {
+	of := probe.Subject{Node: node, Since: c.History.Elapsed()}
+	end := c.Clock.Now() + c.DemandLimit()
+	lag := hasReached()
+	for lag != nil && c.Clock.Now() <= end {
+		if !c.Sleep(ctx, probe.RetryPause) {
+			return follow.No
+		}
+		lag = hasReached()
+	}
+	answer := follow.No
+	if lag != nil && !errors.Is(lag, probe.ErrUndecided) {
+		lag = c.Progress.ExcuseIdleLag(ctx, node, lag)
+		if errors.Is(lag, probe.ErrUndecided) {
+			answer = follow.Unknown
+		}
+	}
+	if c.Demands.RecordForQuorum(ctx, probe.IdleCatchUp, of, lag) {
+		return follow.Yes
+	}
+	return answer
 }
 
 // appliedLike returns the index of a node's state. A state that equals the state of another node gets that node's

@@ -16,10 +16,25 @@ func applies(perSecond uint64, hasStates bool) func(*probetest.Cluster) {
 			own := min(999, perSecond*uint64(c.History.Elapsed()/time.Second))
 			return map[string]uint64{"n1": 1000, "n2": 999, "n3": own}[node]
 		}
-		c.OnStatus = func(node string, status *histories.Status) { *status = histories.Status{Commit: indexOf(node)} }
+		c.OnStatus = func(node string, status *histories.Status) {
+			*status = histories.Status{Last: indexOf(node), Commit: indexOf(node)}
+		}
 		c.OnState = func(node string, state *histories.State) { *state = histories.State{At: indexOf(node)} }
 		if !hasStates {
 			c.Env.Can.State = nil
+		}
+	}
+}
+
+// reports lets n3 apply nothing, and gives it and the other nodes their statuses.
+func reports(own, others histories.Status) func(*probetest.Cluster) {
+	return func(c *probetest.Cluster) {
+		applies(0, true)(c)
+		c.OnStatus = func(node string, status *histories.Status) {
+			*status = others
+			if node == "n3" {
+				*status = own
+			}
 		}
 	}
 }
@@ -38,6 +53,17 @@ func TestAFollowerMustCatchUpWithoutRequests(t *testing.T) {
 		"its state stays empty":                 {Want: accused, Setup: applies(0, true)},
 		"its status stays empty":                {Want: accused, Setup: applies(0, false)},
 		"it is slow":                            {Want: "valid .*still advances", Setup: applies(1, true)},
+		"it has the entries, but not their commit": {
+			Want:  "valid .*an idle follower has not learnt of the last commit",
+			Setup: reports(histories.Status{Last: 999, Commit: 998}, histories.Status{Last: 999, Commit: 999}),
+		},
+		"it knows of the commit, but applies nothing": {
+			Want:  accused,
+			Setup: reports(histories.Status{Last: 999, Commit: 999}, histories.Status{Last: 999, Commit: 999}),
+		},
+		"no status shows the log": {
+			Want: "unknown .*add `last` and `commit`", Setup: reports(histories.Status{}, histories.Status{Commit: 999}),
+		},
 		"it does not answer": {Want: "unknown .*does not answer", Setup: func(c *probetest.Cluster) {
 			applies(500, true)(c)
 			c.MuteState("n3")

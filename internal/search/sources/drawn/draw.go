@@ -318,18 +318,18 @@ func randomRulesAt(turn uint64) []rules.Rule {
 }
 
 // scaleLimits adapts the limits of a test in real time to the time of an election with its settings, because the longer
-// a stuck cluster is given, the likelier a chance election repairs it. It keeps a limit that the user has set.
+// a stuck cluster is given, the likelier a chance election repairs it. It keeps a limit that the user has set,
+// and shortens none below its default.
 func (s *Source) scaleLimits(plan *plans.Plan, seed uint64) {
 	if !s.subject.Timing.WallClock {
 		return
 	}
 	factor := max(float64(s.subject.System.ElectionOf(seed))/float64(s.subject.System.Election), minLimitFactor)
-	limits := map[*plankey.Key]*time.Duration{
-		plankey.RecoveryLimit: &plan.RecoveryLimit, plankey.ReadyLimit: &plan.ReadyLimit,
-	}
-	for key, limit := range limits {
+	scale := func(key *plankey.Key, limit *time.Duration, least time.Duration) {
 		if !s.subject.Set[key] {
-			*limit = max(subject.MinLimit, time.Duration(factor*float64(*limit))).Round(time.Second)
+			*limit = max(least, time.Duration(factor*float64(*limit))).Round(time.Second)
 		}
 	}
+	scale(plankey.RecoveryLimit, &plan.RecoveryLimit, plans.Default().RecoveryLimit)
+	scale(plankey.ReadyLimit, &plan.ReadyLimit, plans.Default().ReadyLimit)
 }

@@ -4,6 +4,7 @@ package rulelist
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
@@ -17,9 +18,17 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// MaxAttempts is how often a search that runs all its rules plays a script whose runs are undecided. One such run can
-// be an accident, but several show that the rule cannot be checked.
-const MaxAttempts = 3
+// patience has a factor for the unit of time of each attempt at a rule. A system may be slower than the calibration has
+// seen. But a script also misses its situation by chance, and longer pauses make that likelier for some scripts.
+var patience = [...]time.Duration{1, 2, 1, 3, 1, 1}
+
+const (
+	// MaxAttempts is how often a search that runs all its rules plays a script that misses its situation.
+	MaxAttempts = len(patience)
+	// maxWithoutVerdict is the limit for a script that reaches its situation in a run without a verdict. One such run can
+	// be an accident, but several show that the rule cannot be checked.
+	maxWithoutVerdict = 3
+)
 
 // Source has the rules of a search, or of its shard.
 type Source struct {
@@ -35,8 +44,10 @@ type Source struct {
 	byName map[string]listedRule
 	// waiting has the rules that have not begun, in the order in which they are to run.
 	waiting []listedRule
-	// undecidedRuns counts, for each rule, the runs that have reached its situation but have no verdict.
+	// undecidedRuns counts, for each rule, the runs that have missed its situation or have no verdict.
 	undecidedRuns map[string]int
+	// isUndecided has the rules whose latest run was such a one.
+	isUndecided map[string]bool
 	// isListed is true once the calibration has shown that the result has a checklist.
 	isListed bool
 }
@@ -46,7 +57,7 @@ type Source struct {
 func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.Rule, results.RuleResult)) *Source {
 	s := &Source{
 		subject: subj, note: note, onResult: onResult,
-		byName: make(map[string]listedRule), undecidedRuns: make(map[string]int),
+		byName: make(map[string]listedRule), undecidedRuns: make(map[string]int), isUndecided: make(map[string]bool),
 	}
 	s.lines, s.waiting = newChecklist(s.ownRules(), subj.RunsAllRules())
 	for _, rule := range s.waiting {
@@ -126,11 +137,17 @@ func (s *Source) TestOf(name string) *trial.Test {
 
 // scriptTest returns the test of a rule, which is usable only if the system supports it. Its seed depends on the
 // position of the rule among all rules, so it is the same in whichever shard or order the rule runs. Each further
-// attempt has another one.
+// attempt has another one, and its own [patience].
 func (s *Source) scriptTest(rule rules.Rule) (trial.Test, schedule.Support) {
 	position := slices.IndexFunc(rules.All, func(other rules.Rule) bool { return other.Name == rule.Name })
 	position += s.undecidedRuns[rule.Name] * len(rules.All)
-	return s.subject.ScriptTest(rule, s.subject.Plan.Seed+subject.FirstRuleSeed+uint64(position))
+	t, support := s.subject.ScriptTest(rule, s.subject.Plan.Seed+subject.FirstRuleSeed+uint64(position))
+	if support.Works {
+		factor := patience[s.undecidedRuns[rule.Name]%MaxAttempts]
+		t.Faults.Script.Election *= factor
+		t.Plan.TimeLimit *= factor
+	}
+	return t, support
 }
 
 // markNotApplicable records in the line of the rule that its script cannot run, and what is missing.
@@ -169,9 +186,14 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	}
 	s.measureKeysLag(o)
 	s.onResult(rule.Rule, line.Result)
-	if reach.Why == "" && line.Lack == "" && isUnexplained(o) && s.subject.RunsAllRules() {
+	s.isUndecided[rule.Name] = leavesUndecided(o, line, reach)
+	if s.isUndecided[rule.Name] && s.subject.RunsAllRules() {
 		s.undecidedRuns[rule.Name]++
-		if s.undecidedRuns[rule.Name] < MaxAttempts {
+		limit := MaxAttempts
+		if reach.Why == "" && !reach.LacksRound {
+			limit = maxWithoutVerdict
+		}
+		if s.undecidedRuns[rule.Name] < limit {
 			s.waiting = append(s.waiting, rule)
 		}
 	}
@@ -187,16 +209,19 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	}
 }
 
-// isUnexplained reports whether a test is undecided although it has run to its end, and has met neither a violation nor
-// a finding that the user has accepted.
-func isUnexplained(o *trial.Outcome) bool {
-	return !o.Decided() && !o.Interrupted && !o.HasKnown() && o.Violation(nil) == nil
+// leavesUndecided reports whether a test has run to its end without testing its rule in full, although nothing in its
+// record prevents that. A lack of the system prevents it, and so does a finding that the user has accepted.
+func leavesUndecided(o *trial.Outcome, line *results.Rule, reach rules.Reach) bool {
+	if line.Lack != "" || o.Interrupted || o.HasKnown() || o.Violation(nil) != nil {
+		return false
+	}
+	return line.Result == results.RuleNotReached || reach.LacksRound
 }
 
-// Undecided returns the names of the rules that have reached their situations in all attempts, but without a verdict.
+// Undecided returns the names of the rules that no attempt has tested in full.
 func (s *Source) Undecided() []string {
 	names := lists.Map(s.lines, func(line results.Rule) string { return line.Name })
-	return lists.Filter(names, func(name string) bool { return s.undecidedRuns[name] >= MaxAttempts })
+	return lists.Filter(names, func(name string) bool { return s.isUndecided[name] })
 }
 
 // Report adds the checklist. A rule for which there was no time is untried, unless it does not apply anyway.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
@@ -177,7 +178,7 @@ func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
 }
 
 func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
-	for undecided, wantRuns := range map[int]int{0: 1, 1: 2, MaxAttempts: MaxAttempts} {
+	for undecided, wantRuns := range map[int]int{0: 1, 1: 2, maxWithoutVerdict: maxWithoutVerdict} {
 		subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
 		rule, _ := rules.Named("log-is-repaired")
 		subj.OnlyRules = []rules.Rule{rule}
@@ -197,8 +198,29 @@ func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
 			s.Observe(o)
 		}
 		hasHeld := s.lines[0].Result == results.RuleHeld
-		if len(seeds) != wantRuns || hasHeld != (undecided < MaxAttempts) || hasHeld != (len(s.Undecided()) == 0) {
+		if len(seeds) != wantRuns || hasHeld != (undecided < maxWithoutVerdict) || hasHeld != (len(s.Undecided()) == 0) {
 			t.Errorf("with %d undecided runs, %d seeds have run, and the rule is %s", undecided, len(seeds), s.lines[0].Result)
+		}
+	}
+}
+
+func TestAScriptThatRunsOutOfPatienceGetsMore(t *testing.T) {
+	for outcome, wantRuns := range map[string]int{evidence.ScriptMissed: MaxAttempts, evidence.ScriptUnfit: 1} {
+		subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
+		rule, _ := rules.Named("log-is-repaired")
+		subj.OnlyRules = []rules.Rule{rule}
+		s := newSource(subj)
+		var patience []time.Duration
+		for next, _ := s.Next(); next != nil; next, _ = s.Next() {
+			patience = append(patience, next.Faults.Script.Election)
+			o := subjecttest.Ran(t, "", checkers.Result{Verdict: checkers.Valid})
+			o.Test = *next
+			o.Run.History = []histories.Event{{Process: histories.Observer, F: evidence.ScriptEvent, Key: outcome, Error: "no"}}
+			s.Observe(o)
+		}
+		isRetried := wantRuns > 1
+		if len(patience) != wantRuns || (len(s.Undecided()) > 0) != isRetried || isRetried && patience[1] <= patience[0] {
+			t.Errorf("%s: the elections are %v, and %q are undecided", outcome, patience, s.Undecided())
 		}
 	}
 }
