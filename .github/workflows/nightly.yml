@@ -143,25 +143,23 @@ jobs:
           !runs/**/cluster
         retention-days: 14
 
-  # No habit of a correct application may be accused, and each bug of one must be named.
-  machines:
+  # No habit of a correct server may be accused, and no habit may hide a bug.
+  pairs:
     runs-on: ubuntu-24.04
     timeout-minutes: 355
     steps:
     - uses: actions/checkout@v7
     - uses: actions/setup-go@v7
       with: {go-version: 1.27.5}
-    - name: Search an application with each habit and each bug
+    - name: Try each bug beside each habit
       run: |
         go build -o bin/ ./cmd/checker
-        go -C ci/machines test -v -timeout 0 . -checker "$PWD/bin/checker"
-        go -C ci/pairs test -v -timeout 0 . -checker "$PWD/bin/checker"
+        go test ./ci/pairs -v -timeout 0 -checker "$PWD/bin/checker"
     - uses: actions/upload-artifact@v7
       if: failure()
       with:
-        name: machines
+        name: pairs
         path: |
-          runs/machines
           runs/pairs
           !runs/**/cluster
         retention-days: 14

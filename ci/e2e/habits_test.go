@@ -17,11 +17,11 @@ const shrinkingCluster = `steps:
   - {at: 9s, duration: 6s, fault: partition, target: n3, params: {kind: isolate}}
 `
 
-// simulateHabits searches the server of ci/habits in a checkout, with the text of a system file.
+// simulateHabits searches the server of ci/pairs in a checkout, with the text of a system file.
 func simulateHabits(t *testing.T, checkout, system, steps string, args ...string) (*checker, int) {
 	t.Helper()
 	file, faults := filepath.Join(t.TempDir(), "habits.yaml"), filepath.Join(t.TempDir(), "faults.yaml")
-	write(t, file, system+"directory: "+filepath.Join(checkout, "ci", "habits")+"\n")
+	write(t, file, system+"directory: "+filepath.Join(checkout, "ci", "pairs")+"\n")
 	write(t, faults, steps)
 	search := newChecker(t, append([]string{
 		"simulate", "--system", file, "--schedule", faults, "--seed=1", "--seeds=2", "--shrink=0", "--rate=30",
@@ -41,7 +41,7 @@ func checkoutOfTest(t *testing.T) string {
 
 func TestALeaderThatDemotesNodesIsAccusedOnlyIfItsFileRulesThatOut(t *testing.T) {
 	testenv.Nightly(t)
-	declared := readRepository(t, "ci/habits/habits.yaml")
+	declared := readRepository(t, "ci/pairs/front.yaml")
 	undeclared := strings.Replace(declared, "manages-members: true\n", "", 1)
 	unlisted, _, _ := strings.Cut(undeclared, "members:\n")
 	traced := strings.Replace(unlisted, "  - --data=data\n", "  - --data=data\n  - --trace=trace\n", 1) + "trace: trace\n"
@@ -71,7 +71,7 @@ func TestThePlansOfASearchIgnoreTheIndexesThatItHasRefuted(t *testing.T) {
 	testenv.Nightly(t)
 	// A node reports current indexes until its first sample, which must therefore fall into the calibration.
 	for refresh, isRefuted := range map[string]bool{"300ms": false, "2s": true} {
-		search, status := simulateHabits(t, checkoutOfTest(t), readRepository(t, "ci/habits/habits.yaml"), halves,
+		search, status := simulateHabits(t, checkoutOfTest(t), readRepository(t, "ci/pairs/front.yaml"), halves,
 			"--nodes=3", "--settings=sample-role=false,refresh="+refresh)
 		plan, err := os.ReadFile(filepath.Join(search.runDir(t), "plan.yaml"))
 		if err != nil || status != 0 || strings.Contains(string(plan), "ignore-indexes: true") != isRefuted {
@@ -86,12 +86,12 @@ func TestTheHabitsOfAServerDoNotHideACommitByHalfOfItsVoters(t *testing.T) {
 	if err := os.CopyFS(checkout, capsize.Source); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.CopyFS(filepath.Join(checkout, "ci", "habits"), os.DirFS("../habits")); err != nil {
+	if err := os.CopyFS(filepath.Join(checkout, "ci", "pairs"), os.DirFS("../pairs")); err != nil {
 		t.Fatal(err)
 	}
 	const quorum = "raftnode/raft/quorum/quorum.go"
 	write(t, filepath.Join(checkout, quorum), strings.Replace(readRepository(t, quorum), "len(numbers)-m.Size()", "len(numbers)/2", 1))
-	search, status := simulateHabits(t, checkout, readRepository(t, "ci/habits/habits.yaml"), halves, "--nodes=4",
+	search, status := simulateHabits(t, checkout, readRepository(t, "ci/pairs/front.yaml"), halves, "--nodes=4",
 		"--settings=refresh=300ms,demote=2s,promote=1s")
 	if status != 1 || !strings.Contains(search.out.String(), "no majority of the voters had it") {
 		t.Errorf("exit status %d:\n%s", status, search.out.String())

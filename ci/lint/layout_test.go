@@ -98,7 +98,7 @@ var mayImport = map[string][]string{
 	"ci/power":                 {"ci/internal/measure", "plans", "ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "run/plankey", "results"},
 	"ci/soak":                  {"plans", "harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
 	"ci/suites":                {"lockstep"},
-	"ci/habits":                {"programs/raftnode"},
+	"ci/pairs":                 {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "commands/suite", "results"},
 	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "ci/internal/measure", "commands/bisect", "commands/suite", "harness", "run/rundir", "results"},

@@ -27,8 +27,8 @@ func TestTheCheckersAgreeWithTheOraclesOnManyHistories(t *testing.T) {
 	compareWithOracles(t, 300)
 }
 
-// The workloads of an application are judged while the cluster runs, by answers that no history has. The module
-// ci/machines tests them.
+// The workloads of an application are judged while the cluster runs, by answers that no history has. The package
+// ci/pairs tests them.
 func TestEveryWorkloadWithAJudgedHistoryHasAnOracle(t *testing.T) {
 	have := []string{"application", "pairs"}
 	for _, w := range allWorkloads() {

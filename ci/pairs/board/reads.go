@@ -69,6 +69,10 @@ func shownText(table string, r record) string {
 
 // readable returns the records on which reads work.
 func (b *board) readable(table string) []record {
+	if *bug == "shows-nothing" {
+		noteEffect()
+		return nil
+	}
 	records := b.Tables[table]
 	if bugOf(table) != "frozen-reads" || b.restored.IsZero() {
 		return records

@@ -12,7 +12,7 @@ var (
 	habit       = flag.String("habit", "none", "what happens to posts, although the program is correct")
 	errorStatus = flag.Int("error-status", http.StatusServiceUnavailable, "the status of a change that may have failed")
 	view        = flag.String("view", "list", "whether a read shows a list of texts, or the sum of their numbers")
-	bug         = flag.String("bug", "none", "a deliberate bug; matrix_test.go describes the values")
+	bug         = flag.String("bug", "none", "a deliberate bug; ../board_test.go describes the values")
 	bugTable    = flag.String("bug-table", posts, "the table that has the bug")
 )
 

@@ -1,9 +1,9 @@
 # A correct application. Each test draws one of its habits, and ci/false-alarms demands that none is accused. The bugs,
-# and the habits that can leave a run undecided, are only in matrix_test.go.
+# and the habits that can leave a run undecided, are only in ../board_test.go.
 name: board
-install: [go, build, -o, bin/board, ./board]
+install: [go, build, -o, bin/board, .]
 files: [{from: bin/board}]
-package: ./board
+package: .
 ports: {client: {number: 8000, peer: true}, peer: {number: 8001, peer: true}}
 one-address: true
 data: data

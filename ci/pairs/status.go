@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -10,13 +9,14 @@ import (
 type status struct {
 	Role   string `json:"role"`
 	Term   uint64 `json:"term"`
+	Leader string `json:"leader"`
 	Last   uint64 `json:"last"`
 	Commit uint64 `json:"commit"`
 }
 
-func currentStatus() (s status, err error) {
-	err = ask(http.MethodGet, "/v1/status", nil, &s)
-	return s, err
+func currentStatus() (s status, ok bool) {
+	ok = ask(http.MethodGet, "/v1/status", nil, &s)
+	return s, ok
 }
 
 // reporter serves the status of the node as its habits have it.
@@ -27,34 +27,33 @@ type reporter struct {
 
 func (r *reporter) sample() {
 	for {
-		if s, err := currentStatus(); err == nil { // a node that is starting has its first sample a period later
+		if s, ok := currentStatus(); ok { // A node that is starting has its first sample a period later.
 			r.sampled.Store(&s)
 		}
 		time.Sleep(*refresh)
 	}
 }
 
-func (r *reporter) status() (status, error) {
+func (r *reporter) status() (status, bool) {
 	sampled := r.sampled.Load()
 	switch {
 	case r.isReplaying.Load():
-		return status{Role: "follower", Last: 1}, nil
+		return status{Role: "follower", Last: 1}, true
 	case sampled == nil:
 		return currentStatus()
 	case *samplesRole:
-		return *sampled, nil
+		return *sampled, true
 	}
-	s, err := currentStatus()
+	s, ok := currentStatus()
 	s.Last = sampled.Last
 	s.Commit = sampled.Commit
-	return s, err
+	return s, ok
 }
 
-func (r *reporter) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	s, err := r.status()
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
+func (r *reporter) answer(x *exchange) {
+	if s, ok := r.status(); ok {
+		x.reply(http.StatusOK, s)
+	} else {
+		x.refuse("the node is starting")
 	}
-	_ = json.NewEncoder(w).Encode(s) // the client may have left
 }

@@ -10,7 +10,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/machines/shelf"
+	"github.com/capsize-raft/capsize/ci/pairs/machines/shelf"
 
 	"github.com/lni/dragonboat/v4"
 	"github.com/lni/dragonboat/v4/config"

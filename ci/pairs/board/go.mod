@@ -1,4 +1,4 @@
-module example.com/pairs
+module example.com/board
 
 go 1.27.0
 

@@ -1,4 +1,4 @@
-# The shelf on hashicorp/raft. matrix_test.go derives the files for dragonboat and without reads from this one.
+# The shelf on hashicorp/raft. ../machines_test.go derives the files for dragonboat and without reads from this one.
 name: shelf
 install: [go, build, -o, bin/shelf, ./hashicorp]
 files: [{from: bin/shelf}]

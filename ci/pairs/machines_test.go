@@ -1,28 +1,21 @@
-// Package machines checks the verdicts about applications in both directions: no habit of a correct one is accused,
-// and each bug is a violation or a warning that names it. The nightly job runs it:
-//
-//	go -C ci/machines test -v -timeout 0 . -checker "$PWD/bin/checker"
-package machines
+package main
 
 import (
 	"flag"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
 
 var (
-	checker = flag.String("checker", "", "the checker; without it, the tests only check their tables")
-	tests   = flag.Int("tests", 300, "the number of tests for each habit")
-	flags   = flag.String("flags", "", "further flags for each search")
+	tests = flag.Int("tests", 300, "the number of tests for each habit of the shelf")
+	flags = flag.String("flags", "", "further flags for each search of the shelf")
 )
 
-// In these tables, the traits "dragonboat" and "no-reads" choose the system file.
-var habits = []string{
+// The shelf in the module machines is judged by whole searches, because its bugs need many tests. In its tables, the
+// traits "dragonboat" and "no-reads" choose the system file.
+var shelfHabits = []string{
 	"none",
 	"result-time+saves-time+gzip",
 	"result-time+gob+no-reads",
@@ -43,15 +36,10 @@ var habits = []string{
 	"dragonboat+result-time+saves-time+saves-reads+batches+saves-batches+cache+saves-cache+gob+zlib",
 }
 
-// These are the exit statuses of a search. A bug that only causes a warning may leave it valid or unknown.
-const (
-	valid     = 0
-	violation = 1
-	unknown   = 2
-	warning   = -1
-)
+// warning stands for the exit status of a search whose bug only causes a warning, which may leave it valid or unknown.
+const warning = -1
 
-var bugs = []struct {
+var shelfBugs = []struct {
 	traits string
 	status int
 	says   string
@@ -83,8 +71,8 @@ var bugs = []struct {
 // localFields states in a system file which fields the habits let differ between the nodes.
 const localFields = "local-fields: [Local, Err, Node, Finished, WasCached, Loans, BatchSize, Keys]\n"
 
-func TestNoHabitIsAccused(t *testing.T) {
-	for _, traits := range habits {
+func TestNoHabitOfTheShelfIsAccused(t *testing.T) {
+	for _, traits := range shelfHabits {
 		t.Run(traits, func(t *testing.T) {
 			found := search(t, traits, "", *tests)
 			// In some tests a field, such as the size of a batch, differs only after a fault. Capsize then cannot tell it
@@ -93,67 +81,55 @@ func TestNoHabitIsAccused(t *testing.T) {
 				t.Log("UNKNOWN without local-fields")
 				found = search(t, traits, localFields, *tests)
 			}
-			found.require(t, valid, "VALID")
+			found.requireOfShelf(t, valid, "VALID")
 		})
 	}
 }
 
-func TestEachBugIsAViolationOrAWarningThatNamesIt(t *testing.T) {
+func TestEachBugOfTheShelfIsAViolationOrAWarningThatNamesIt(t *testing.T) {
 	testsByStatus := map[int]int{valid: 30, warning: 30, violation: 60}
-	for _, bug := range bugs {
-		t.Run(bug.traits, func(t *testing.T) {
-			search(t, bug.traits, "", testsByStatus[bug.status]).require(t, bug.status, bug.says)
+	for _, b := range shelfBugs {
+		t.Run(b.traits, func(t *testing.T) {
+			search(t, b.traits, "", testsByStatus[b.status]).requireOfShelf(t, b.status, b.says)
 		})
 	}
-}
-
-// result is the end of a search.
-type result struct {
-	status int
-	output string
 }
 
 // search simulates the shelf with some traits, and with further lines in its system file.
 func search(t *testing.T, traits, lines string, tests int) result {
 	t.Helper()
 	checkTraits(t, traits)
-	if *checker == "" {
-		t.Skip("very slow: the nightly job runs this search with -checker")
+	var edits []string
+	if strings.Contains(traits, "dragonboat") {
+		// The library reports the term 0 until it knows a leader.
+		edits = append(edits, `\./hashicorp`, "./dragonboat", "term: Term, ", "")
 	}
-	args := []string{
-		"simulate", "--system", systemFile(t, traits, lines), "--settings=traits=" + traits, fmt.Sprint("--seeds=", tests),
-		"--known=shipped", "--shrink=0", "--runs", filepath.Join("..", "..", "runs", "machines", traits),
+	if strings.Contains(traits, "no-reads") {
+		edits = append(edits, `(?s)  reads:\n.*`, "")
 	}
-	command := exec.CommandContext(t.Context(), *checker, append(args, strings.Fields(*flags)...)...)
-	output, err := command.CombinedOutput()
-	if command.ProcessState == nil {
-		t.Fatal(err)
-	}
-	return result{command.ProcessState.ExitCode(), string(output)}
-}
-
-// says reports whether the output matches a pattern, wherever its lines were broken.
-func (r result) says(pattern string) bool {
-	return regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(r.output), " "))
+	file := systemFile(t, "machines/shelf.yaml", lines, edits)
+	requireChecker(t)
+	return execute(t, append([]string{
+		"simulate", "--system", file, "--settings=traits=" + traits, fmt.Sprint("--seeds=", tests), "--known=shipped",
+		"--shrink=0", "--runs", filepath.Join(runs, "machines", traits),
+	}, strings.Fields(*flags)...)...)
 }
 
 func (r result) isUnknown(reason string) bool { return r.status == unknown && r.says(reason) }
 
-func (r result) require(t *testing.T, status int, pattern string) {
+// requireOfShelf is like require, but allows for warnings and late requests.
+func (r result) requireOfShelf(t *testing.T, status int, pattern string) {
 	t.Helper()
 	// Capsize cannot tell a late request, or a late expiry, from a bug that shows only once.
 	if status == valid && r.isUnknown("so a late request") {
 		t.Log("UNKNOWN, because an answer has changed once")
 		return
 	}
-	hasStatus := r.status == status
-	if status == warning {
-		hasStatus = r.isUnknown("A test may have a violation") || r.status == valid && r.says("VALID .*set aside")
+	isWarning := r.isUnknown("A test may have a violation") || r.status == valid && r.says("VALID .*set aside")
+	if status == warning && isWarning {
+		status = r.status
 	}
-	if !hasStatus || !r.says(pattern) {
-		t.Fatalf("the exit status is %d, want %d and %q:\n%s", r.status, status, pattern, r.output)
-	}
-	t.Logf("%s", regexp.MustCompile(`(?m)^(VALID|INVALID|UNKNOWN).*`).FindString(r.output))
+	r.require(t, status, pattern)
 }
 
 // checkTraits rejects a misspelt habit, which would pass without testing anything.
@@ -161,41 +137,11 @@ func checkTraits(t *testing.T, traits string) {
 	t.Helper()
 	source := `"dragonboat" "no-reads"`
 	for _, name := range []string{"shelf.go", "snapshots.go", "server.go"} {
-		source += read(t, filepath.Join("shelf", name))
+		source += edited(t, filepath.Join("machines", "shelf", name))
 	}
 	for trait := range strings.SplitSeq(traits, "+") {
 		if !strings.Contains(source, `"`+strings.TrimRight(trait, "0123456789")+`"`) {
 			t.Errorf("the shelf has no trait %q", trait)
 		}
 	}
-}
-
-func systemFile(t *testing.T, traits, lines string) string {
-	t.Helper()
-	text := read(t, "shelf.yaml")
-	if strings.Contains(traits, "dragonboat") {
-		text = strings.ReplaceAll(text, "./hashicorp", "./dragonboat")
-		text = strings.Replace(text, "term: Term, ", "", 1) // the library reports 0 until it knows a leader
-	}
-	if strings.Contains(traits, "no-reads") {
-		text, _, _ = strings.Cut(text, "  reads:\n")
-	}
-	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatal(err)
-	}
-	file := filepath.Join(t.TempDir(), "shelf.yaml")
-	if err := os.WriteFile(file, fmt.Appendf(nil, "%s%sdirectory: %q\n", text, lines, dir), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
-}
-
-func read(t *testing.T, file string) string {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"log"
 	"net/http"
 	"time"
 
@@ -24,14 +23,14 @@ type member struct {
 func manageMembers() {
 	mismatch := make(map[string]time.Duration)
 	for {
-		before, err := currentStatus()
+		before, ok := currentStatus()
 		time.Sleep(reviewInterval)
-		if err != nil || before.Role != "leader" {
+		if !ok || before.Role != "leader" {
 			clear(mismatch)
 			continue
 		}
 		var list struct{ Members []member }
-		if err := ask(http.MethodGet, "/v1/members", nil, &list); err != nil {
+		if !ask(http.MethodGet, "/v1/members", nil, &list) {
 			continue
 		}
 		for _, m := range list.Members {
@@ -42,8 +41,7 @@ func manageMembers() {
 		}
 		if op, name := nextChange(list.Members, mismatch); op != "" {
 			body := fmt.Appendf(nil, `{"changes": [{"op": %q, "name": %q}]}`, op, name)
-			err := ask(http.MethodPost, "/v1/members", body, new(any))
-			log.Printf("habits: %s %s: %v", op, name, err)
+			say("INFO", "%s %s: %t", op, name, ask(http.MethodPost, "/v1/members", body, new(any)))
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/machines/shelf"
+	"github.com/capsize-raft/capsize/ci/pairs/machines/shelf"
 
 	"github.com/hashicorp/raft"
 	boltdb "github.com/hashicorp/raft-boltdb/v2"

@@ -1,4 +1,4 @@
-module github.com/capsize-raft/capsize/ci/machines
+module github.com/capsize-raft/capsize/ci/pairs/machines
 
 go 1.27.0
 
