@@ -1,0 +1,60 @@
+# A regression test for checker regress. It found: Stale read on n3
+# capsize-version: (devel), build 1d702d7b
+name: ""
+seed: 2
+time-limit: 2.05s
+runs: runs
+cluster: virtual
+nodes: 3
+base-port: 0
+image: capsize-node:1
+hosts: []
+ssh-key: ""
+ssh-known-hosts: ""
+ssh-config: ""
+probe-port: 47983
+keep-data: false
+link-delay: 0s
+system: command
+system-version: ""
+system-file: ../../supervised.yaml
+node-binary: ""
+node-args: []
+node-env: []
+settings:
+    - bug=read-without-quorum
+agent-binary: ""
+ready-limit: 20s
+workload: register
+concurrency: 9
+rate: 35.333333333333336
+load: steady
+keys: 5
+ops-per-key: 120
+op-timeout: 200ms
+consistency: ""
+key-distribution: ""
+value-size: 0B
+deletes: false
+idle: 0s
+nemesis:
+    - none
+nemesis-interval: 3s
+nemesis-overlap: 2
+swarm: false
+outage-limit: 0s
+schedule: schedule.yaml
+upgrade-to: ""
+strict-names: false
+stop-on-violation: true
+hold: 0s
+recovery-limit: 10s
+probe-each-node: false
+election-limit: ""
+serve-within: ""
+min-ok: 1
+log-pattern: ""
+log-ignore: ""
+check-timeout: 1m0s
+check-memory: 2GiB
+require-complete: null
