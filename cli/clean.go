@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/docker"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh"
-	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/plans/plankey"
 )
 
 func newClean() *cobra.Command {

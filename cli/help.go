@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/plans/plankey"
 )
 
 // maxHelpFlags is the number of flags that --help lists at most. A command with more lists only the commonFlags, and

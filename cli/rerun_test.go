@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestOnlyTheUnchangedTestOfAFailureGetsVariants(t *testing.T) {

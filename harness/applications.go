@@ -5,7 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/plainlock"
+	"github.com/capsize-raft/capsize/internal/workloads/plainlock"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // Assertions returns the assertions that the system of a run reported to an SDK of Antithesis.

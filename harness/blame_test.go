@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/launch"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Problems are judged by their kind, whatever their text says. Those of earlier releases have only a text.

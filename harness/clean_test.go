@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // localRun makes a run directory with a node's data in it.

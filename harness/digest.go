@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // LoadDigest reads the summary that lists of runs show. If it is missing, as in runs of older versions, or incomplete,

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestARunAfterAFullDiskIsListedWithoutItsVerdict(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // A run is repeated from its saved plan, so saving must not change a plan.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/workloads/load"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestOnlyARealRunWithoutEventsWasInterruptedBeforeItsClients(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestAdaptersAndFilesCanPromiseAStableLeader(t *testing.T) {

@@ -1,7 +1,7 @@
 package harness
 
 import (
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // These types occur in the signatures of this package. They are defined with the run directory, which simulations

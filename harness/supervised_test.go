@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestTheKeyPackageChoosesTheSimulator(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/judge/story"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/story"
 )
 
 // onAllNodes commits the write on every node.

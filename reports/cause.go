@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/causes"
+	"github.com/capsize-raft/capsize/internal/judge/causes"
 )
 
 // Cause returns the likely cause of an invalid run; none for another verdict.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
 )
 
 // faultView is a fault with the texts that reports show.

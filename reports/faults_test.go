@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
 )
 
 func TestTheSummarySaysWhatAFaultHasHit(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/causes"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/judge/causes"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // A failure of a system with several Raft groups is explained as if the system had only the group that failed.

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestAJobIsFoundByItsVariables(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/results/trends"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // ran is a test of a night with a run of that verdict.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func (n night) page() (page, error) {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/statement"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
+	"github.com/capsize-raft/capsize/internal/record/statement"
 )
 
 // This file decides where the excerpts of a failure begin, and which events of the cluster stand beside them.

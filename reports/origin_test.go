@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
 )
 
 func TestTheLogsBeginAtTheFaultOrTheElectionThatExplainsTheFailure(t *testing.T) {

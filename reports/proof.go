@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/run/causes"
+	"github.com/capsize-raft/capsize/internal/judge/causes"
 )
 
 // violationView is a violation with its diagrams.

@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
 )
 
 var fixtureStart = time.Date(2026, 12, 17, 18, 34, 52, 0, time.UTC)

@@ -16,9 +16,9 @@ package reports
 import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
-	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // Run is a run that has been judged, from which its reports are written.

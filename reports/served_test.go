@@ -10,7 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/browser"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // serve serves a run's report as a CI server does that forbids what is in the page itself: style, scripts and frames.

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 func TestTheSharedEventsChooseTheCauseAndTheStory(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/causes"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/story"
+	"github.com/capsize-raft/capsize/internal/judge/causes"
+	"github.com/capsize-raft/capsize/internal/judge/story"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // failureStory returns the steps that have led to the violation of an invalid run. It may have none.

@@ -12,10 +12,10 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/judge/story"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/story"
-	"github.com/capsize-raft/capsize/internal/run/verdict"
 )
 
 // text writes the checkers that found nothing, the others, the title, the command that repeats the run, and the path of

@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // This file is the life of a simulator, which is a process of its own because a node can end it.

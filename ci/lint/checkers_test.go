@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
 )
 
 func TestEveryCheckerHasADescription(t *testing.T) {

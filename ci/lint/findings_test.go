@@ -14,12 +14,12 @@ import (
 
 // readersOfFindings are the packages that get the results of checkers, and must work with any checker.
 var readersOfFindings = []string{
-	"internal/run/verdict", "internal/run/causes", "internal/run/rundir", "internal/run/evidence", "internal/run/story",
-	"internal/run/timeline", "internal/search", "internal/script/checklist", "internal/reports/publish", "harness",
+	"internal/judge/verdict", "internal/judge/causes", "internal/record/rundir", "internal/record/evidence", "internal/judge/story",
+	"internal/judge/timeline", "internal/search", "internal/script/checklist", "internal/reports/publish", "harness",
 }
 
 func TestReadersOfFindingsDoNotInspectEvidence(t *testing.T) {
-	const upgrade = "internal/run/rundir/upgrade.go" // It mends the evidence in the files of earlier releases.
+	const upgrade = "internal/record/rundir/upgrade.go" // It mends the evidence in the files of earlier releases.
 	for name, file := range goFiles(t, false) {
 		isReader := slices.ContainsFunc(readersOfFindings, func(dir string) bool { return within(path.Dir(name), dir) })
 		if !isReader || name == upgrade {
@@ -58,9 +58,9 @@ func inspectionsOfEvidence(file *ast.File) (uses []string) {
 // harmlessVerdictChanges has the other functions that overwrite a verdict, each with the reason
 // why no finding is weakened.
 var harmlessVerdictChanges = map[string]string{
-	"internal/run/verdict.waiveNeeds":                        "it leaves every result alone that may be a violation",
-	"internal/run/verdict.injections.Check":                  "this checker has no findings",
-	"internal/run/plainlock.Holders.Check":                   "it only skips a check that had no grant to judge",
+	"internal/judge/verdict.waiveNeeds":                        "it leaves every result alone that may be a violation",
+	"internal/judge/verdict.injections.Check":                  "this checker has no findings",
+	"internal/workloads/plainlock.Holders.Check":                   "it only skips a check that had no grant to judge",
 	"internal/foreign/stores.etcdWatches.Check":              "it only changes a valid result",
 	"workloads/ranges.progress.judge":                        "it only changes a valid result",
 	"internal/foreign/stores.etcdRequests.agreesWithWatches": "it sets no verdict of a result",

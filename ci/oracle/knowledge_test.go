@@ -10,7 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestKnowingMoreNeverFindsLess(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/run/load"
+	"github.com/capsize-raft/capsize/internal/workloads/load"
 )
 
 func TestTheCheckersAgreeWithTheOracles(t *testing.T) {

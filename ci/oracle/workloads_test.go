@@ -11,8 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
-	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/plainlock"
+	"github.com/capsize-raft/capsize/internal/workloads/load"
+	"github.com/capsize-raft/capsize/internal/workloads/plainlock"
 	"github.com/capsize-raft/capsize/workloads"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
 )
 
 // front is the server of this package.
@@ -140,7 +140,7 @@ var plantedElsewhere = map[string]string{
 	// These judge only Go tests.
 	"process":    "simulation/simulation_test.go TestAFailureNamesItsSeed",
 	"stops":      "simulation/simulation_test.go TestEachBugIsDetected",
-	"injections": "internal/run/verdict/gotest_test.go TestAGoTestNeedsAFaultThatTookEffect",
+	"injections": "internal/judge/verdict/gotest_test.go TestAGoTestNeedsAFaultThatTookEffect",
 	// These judge only the history files of other tools.
 	"lock-owners": "internal/foreign/historyfile/suites_test.go TestLocksQueuesAndWatchesOfOtherSuites",
 	"completions": "harness/foreign_test.go TestACompletionMustRepeatItsChange",

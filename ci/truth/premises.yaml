@@ -2,16 +2,16 @@
 # premises_test.go fails if the code has a phrase that this file lacks. If no check shows it, say less.
 
 # Links
-- check: internal/run/timeline.IsIsolated
+- check: internal/judge/timeline.IsIsolated
   shows: Partitions that had taken effect, and whose healing had not begun, kept the node from every majority of the
     voters for the whole period.
   phrases: [while it was cut off from a majority, was cut off from a majority,
     "as the leader, although it was cut off from a majority", acknowledged a write,
     but that write is not part of the proof, "likely: the partition was active for the whole operation"]
-- check: internal/run/timeline.CutWhen
+- check: internal/judge/timeline.CutWhen
   shows: The last change of the links was verified at that time. It may have begun earlier.
   phrases: [At least since]
-- check: internal/run/story.strandedLeaders
+- check: internal/judge/story.strandedLeaders
   shows: The last status of the node was leader, and the cut links keep it from every majority of the voters.
   phrases: [is cut off, was last seen as the leader, last seen as the leader, is cut off from a majority]
 - check: reports.landmarksOf
@@ -20,37 +20,37 @@
 - check: reports.clusterEntries
   shows: The exit is the finding of the title.
   phrases: ["has exited, with the output that is shown above"]
-- check: internal/run/timeline.UnsureWhen
+- check: internal/judge/timeline.UnsureWhen
   shows: The history has the injection of the fault, and not yet its end.
   phrases: [The fault, is active, is being healed, is being injected, at most]
-- check: internal/run/timeline.Reaches
+- check: internal/judge/timeline.Reaches
   shows: A partition cut the link from the leader that the status names.
   phrases: [of the unreachable leader]
-- check: internal/run/timeline.TailOf
+- check: internal/judge/timeline.TailOf
   shows: A write went to a cut-off node in a single request, and did not succeed.
   phrases: ["gets a write while it is cut off from a majority, and never", acknowledges it, got a write,
     and never acknowledged it]
-- check: internal/run/timeline.lacksQuorum
+- check: internal/judge/timeline.lacksQuorum
   shows: Faults kept a node whose last status was leader from every majority.
   phrases: [a leader lost its quorum, loses its quorum, lost its quorum]
 
 # Causes
-- check: internal/run/causes.firstFinding
+- check: internal/judge/causes.firstFinding
   shows: Another checker has found a violation that is not later than the failure. No check connects the two.
   phrases: ["likely: another violation is proven"]
 
 # Roles
-- check: internal/run/timeline.readPolls
+- check: internal/judge/timeline.readPolls
   shows: A poll has shown the role. It gives a term only if the status cannot have mixed two terms.
   phrases: [seen as the leader, of term %d, is elected, a new leader was elected, a former leader was elected again,
     was elected, is elected again, was elected again, is seen to lead]
-- check: internal/run/timeline.RoleOf
+- check: internal/judge/timeline.RoleOf
   shows: The status names no leader. It is leaderless only if other followers of the run name theirs.
   phrases: [leaderless, follower or candidate, not leading]
-- check: internal/run/timeline.ReportsUntil
+- check: internal/judge/timeline.ReportsUntil
   shows: It is the last status that the history has until that time.
   phrases: [The last status of, in term %d, The last statuses by then, without an answer, with applied term %d]
-- check: internal/run/causes.leadership
+- check: internal/judge/causes.leadership
   shows: The statuses at both ends of the stall, and the polls between them, show it.
   phrases: [the polls, showed at least %d elections, showed the highest term of the connected nodes rise from %d to %d,
     "ended without a leader, and with different terms", ended without a node that claimed to lead, ended with,
@@ -60,7 +60,7 @@
   phrases: [Two leaders in term %d, proven by the nodes' own reports, "%s were leaders of the same term %d"]
 
 # Faults, restarts and members
-- check: internal/run/timeline.BeginningOf
+- check: internal/judge/timeline.BeginningOf
   shows: The history has the event with which a fault of that name and kind took effect, or was requested.
   phrases: [The power of, A pause stops, A write of, is torn, fault begins on, A crash ends %s,
     A crash ends %s in the middle of its writes, An orderly shutdown of %s is requested, A crash loop begins on %s,
@@ -74,7 +74,7 @@
     a maintenance began, begins its maintenance, began its maintenance, a transfer began, has its clock changed,
     had its clock changed, is asked to hand over its leadership, was asked to hand over,
     a leader was asked to hand over, not healed, after its healing]
-- check: internal/run/timeline.changesBy
+- check: internal/judge/timeline.changesBy
   shows: The fault took effect on the node. A restart has the time of the healing, and no other fault kept the node
     down then. A change of a member that took no effect is told as a request.
   phrases: [following a request, "is being added, without data", was added, "is being added again, without data",
@@ -88,33 +88,33 @@
     "has a torn write, of which only a part reaches the disk", had a torn write, gets a fault of its disk,
     got a fault of its disk, This step lists earlier events, was allowed to restart, a node restarted,
     a change of the members began, a node]
-- check: internal/run/timeline.Crashes
+- check: internal/judge/timeline.Crashes
   shows: A fault that ends processes took effect.
   phrases: [had a power failure]
-- check: internal/run/timeline.RequestedChanges
+- check: internal/judge/timeline.RequestedChanges
   shows: A script or a check has recorded its request.
   phrases: [is killed, was killed, is paused or cut off for a while, was paused or cut off]
-- check: internal/run/timeline.StopWhen
+- check: internal/judge/timeline.StopWhen
   shows: A fault had paused or ended the process at that record.
   phrases: [Another node than, A reply to a request that was sent before, "stopped arrives, and",
     "likely: a paused leader does not notice that it is replaced", was paused at the time of the answer of]
-- check: internal/run/verdict.onlyVoterAt
+- check: internal/judge/verdict.onlyVoterAt
   shows: Each other node had lost its vote by a change that had taken effect.
   phrases: [is the only voter]
 
 # Snapshots
-- check: internal/run/timeline.snapshotsOf
+- check: internal/judge/timeline.snapshotsOf
   shows: A status has a new index of the snapshot, or a log line has the words for it and no status contradicts them.
     A story or a cause quotes that line. Only the comparison of tests names its kind.
   phrases: [installs a snapshot, installed a snapshot, writes a snapshot, wrote a snapshot, sends a snapshot,
     sent a snapshot, reports an error with a snapshot, reported an error with a snapshot,
     The index of its snapshot went from %d to %d, gets a new snapshot, got a new snapshot]
-- check: internal/run/timeline.copiesOf
+- check: internal/judge/timeline.copiesOf
   shows: A file of the node that had no keys, and that need not be new, got keys that the node had before.
   phrases: [A snapshot looks like that, rewrites its keys to a file that had none,
     rewrote its keys to a file that had none, gets old and new keys in a file that had none,
     got old and new keys in a file that had none]
-- check: internal/run/timeline.OriginOf
+- check: internal/judge/timeline.OriginOf
   shows: The node had a sign of a snapshot before its restart, its exit or its wrong answer.
   phrases: [restarts with a snapshot, restarted with a snapshot, restarted from a snapshot,
     "possible: a snapshot may have become the state of", in between,
@@ -122,7 +122,7 @@
     "likely: all nodes apply the same entries, so the restored state makes the difference"]
 
 # The path of a write
-- check: internal/run/timeline.Stores
+- check: internal/judge/timeline.Stores
   shows: A look at the files of the node has found the key. Where it came too late to tell, the sentence says so.
   phrases: [stores the key of the write, stored the key of the write, which no node was seen to have stored,
     which at most, can have stored, which is stored on, which is stored only on, No node,
@@ -130,36 +130,36 @@
     although no majority was seen to have stored it by then,
     "possible: the history suggests it, but no file shows where the write was",
     "likely: the nodes' files were searched for the key"]
-- check: internal/run/timeline.IsOn
+- check: internal/judge/timeline.IsOn
   shows: The looks at the files before and after that time agree on the key.
   phrases: [although its files contain the key, without the write in its files, and was not seen to have its key then,
     had the key in its files]
-- check: internal/run/timeline.IsUnsynced
+- check: internal/judge/timeline.IsUnsynced
   shows: The fsyncs of the node are observed, and none had covered the key.
   phrases: [before an fsync on]
-- check: internal/run/timeline.Losses
+- check: internal/judge/timeline.Losses
   shows: The key was in the files of the node, and a later look has not found it.
   phrases: [removes the write from its files, removed the write from its files,
     and the write is later missing from,
     disappeared from the files of, which had synced it once]
-- check: internal/run/timeline.Unreplicated
+- check: internal/judge/timeline.Unreplicated
   shows: Another node had the key of a write of the stall, and these nodes had none.
   phrases: [No new write, was seen in the files of]
-- check: internal/run/timeline.DecisiveWrite
+- check: internal/judge/timeline.DecisiveWrite
   shows: An answer had shown the write before a later request began, whose answer lacks it.
   phrases: [the write, answers a read that shows, answers a, without the write, with the deleted value,
     the deletion of the key, had already returned, had acknowledged, "likely: nothing suggests that the write was lost",
     answered without a write that had already taken effect, "likely: the roles are from polls of the nodes' status",
     answered a, to a read, answered without the write, but answered without the write]
-- check: internal/run/timeline.Rival
+- check: internal/judge/timeline.Rival
   shows: Another node led while the write waited at a cut-off leader. The rest is worded as a guess.
   phrases: [so it may have applied its own uncommitted entry, when another leader may already have replaced the entry,
     although the entry seems to be from an earlier term, may have applied that write instead]
-- check: internal/run/causes.lossesOfData
+- check: internal/judge/causes.lossesOfData
   shows: A power failure lies between the acknowledgement and the wrong answer, and no later answer has the write.
   phrases: [a write, from before the power failure of, "possible: no majority lost its power in between",
     "is gone after it, as if an fsync were missing", "likely: a power failure discards only what was not synced"]
-- check: internal/run/causes.HiddenWrite
+- check: internal/judge/causes.HiddenWrite
   shows: An answer has a value whose only writes ended with a definite failure.
   phrases: [The write of, that has found that value, ends with a definite failure,
     "proven by the history: no other operation wrote that value", the write of, ended with a definite failure,
@@ -190,7 +190,7 @@
 - check: checkers.SituationOf
   shows: The fault had taken effect, and was not healed by then.
   phrases: [active faults]
-- check: internal/run/causes.wrongResult
+- check: internal/judge/causes.wrongResult
   shows: The traces are complete and correct, or the proof has one leader and no fault. It is worded as a guess.
   phrases: [the bug may be outside of elections and replication,
     "possible: no violation of Raft's invariants was found in the nodes' traces",
@@ -206,16 +206,16 @@
     proven by the script's observations, its log has, had exited by, "likely: the first exit that no fault explains",
     proven by the nodes' traces, proven by the nodes' status, Diverged state,
     "proven by the nodes' states; it is unknown since when", the nodes have diverged in]
-- check: internal/run/causes.inApplication
+- check: internal/judge/causes.inApplication
   shows: The history has an observation of the state machine that precedes every wrong answer.
   phrases: ["proven: no other node can have had the change",
     "likely: it was seen in the state machine itself, but a correct one can do that too", proven by the commands,
     proven by the results and the states, "likely: it does not change without that step",
     "likely: the node was stuck at that time"]
-- check: internal/run/causes.symptom
+- check: internal/judge/causes.symptom
   shows: The finding or the path of the write singles out this node. Otherwise the title names only the key.
   phrases: [of key, Missing write, caused by]
-- check: internal/run/evidence.IsDecisive
+- check: internal/record/evidence.IsDecisive
   shows: At least eight failed tests, and nine in ten of them, have the event.
   phrases: ["likely: nearly all failed tests have such an event before they fail, but at most half of the others"]
 
@@ -235,7 +235,7 @@
 - check: internal/checkers/service.fail
   shows: The faults left a quorum alone, each of its nodes was asked, and nothing succeeded within the limit.
   phrases: [No %s succeeds at %s from %s to %s, No service from a quorum]
-- check: internal/run/causes.unmetWithoutNode
+- check: internal/judge/causes.unmetWithoutNode
   shows: A check has recorded that no write succeeded while it had taken that node away.
   phrases: ["possible: the cluster had accepted a write with", had taken, "away from the healed cluster, and",
     accepted no write, had applied only %d of %d changes]
@@ -341,7 +341,7 @@
   phrases: [the members could not be changed to make NODE a voter again]
 
 # Verdicts, and words that assert nothing by themselves
-- check: internal/run/evidence.Deciding
+- check: internal/record/evidence.Deciding
   shows: The result or the failure of the harness that decides the verdict is of that kind.
   phrases: ["The harness failed, so there is no verdict on the system",
     "The harness lost a host, so there is no verdict on the system",
@@ -353,9 +353,9 @@
     "An observation may be a violation, or a habit of the system", The check, could not decide,
     which a correct system may not survive, "The harness failed: this run is no evidence about the system", The run is,
     and no checker gives a reason, No violation found, "No violation was found, but the check is incomplete"]
-- check: internal/run/story.steps
+- check: internal/judge/story.steps
   shows: The interval of the step begins before the previous step.
   phrases: [That may have been before the previous step]
-- check: internal/run/causes.Advice
+- check: internal/judge/causes.Advice
   shows: Advice only asks a question. ci/truth fails if a hint names the wrong layer too often.
   phrases: [Look at]

@@ -20,14 +20,14 @@ const sourceRoot = "../.."
 
 // wordingFiles match the files that word what a check elsewhere has established.
 var wordingFiles = []string{
-	"internal/run/story/*.go", "internal/run/causes/*.go", "internal/run/timeline/*.go", "internal/run/verdict/title.go",
-	"internal/run/verdict/blame.go", "internal/findings/demands/catalog.go", "checkers/violations.go",
+	"internal/judge/story/*.go", "internal/judge/causes/*.go", "internal/judge/timeline/*.go", "internal/judge/verdict/title.go",
+	"internal/judge/verdict/blame.go", "internal/findings/demands/catalog.go", "checkers/violations.go",
 	"internal/checkers/service/liveness.go", "reports/illustrate.go", "reports/origin.go", "reports/finding.go",
 }
 
 // premise is an entry of premises.yaml.
 type premise struct {
-	// Check is a directory and the name of a function in it, as in "internal/run/timeline.IsIsolated".
+	// Check is a directory and the name of a function in it, as in "internal/judge/timeline.IsIsolated".
 	Check string
 	// Shows says what that function establishes.
 	Shows   string

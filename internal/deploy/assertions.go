@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // withAssertions lets a process write its assertions to a file. A value of the system or of the plan takes precedence.

@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/clusters/local"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
-	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestTheAssertionsOfANodeAreCollectedAndJudged(t *testing.T) {

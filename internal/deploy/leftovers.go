@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/docker"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh/openssh"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // leftovers describes what each active run of this process would leave behind if the process ended now, by run ID.

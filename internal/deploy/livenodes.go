@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
-	"github.com/capsize-raft/capsize/internal/run/verdict"
+	"github.com/capsize-raft/capsize/internal/judge/verdict"
 )
 
 // nodeCheck checks exits, reported terms and traces of the nodes during the run. It applies the checkers of finished

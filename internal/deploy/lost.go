@@ -12,8 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/observer"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // lostHealLimit is how long healing may take if a host is lost.

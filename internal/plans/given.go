@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/capsize-raft/capsize/internal/run/plankey"
+	"github.com/capsize-raft/capsize/internal/plans/plankey"
 )
 
 // Given returns the keys that the user has set. A search keeps their values, and is free to choose the others. If

@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results/trends"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Night is a nightly run: nightly.json, the input of its page and its other reports.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 )
 
 // NightFailure is a bug that a test of a nightly run has found, in this night or in an earlier one. Each night passes

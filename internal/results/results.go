@@ -15,9 +15,9 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/follow"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
+	"github.com/capsize-raft/capsize/internal/record/follow"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // Run is a run that has been judged, with its history.

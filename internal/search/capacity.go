@@ -4,7 +4,7 @@ import (
 	"runtime"
 
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // memoryPerTest estimates the bytes that seven nodes, their agents and the history of a short test need.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/recurrence"
+	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 )
 
 // A Model stands for a system whose bugs are known, so that the answers of bisections can be compared with the truth.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/judge/recurrence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/recurrence"
 )
 
 // A target is the one way of failing that a bisection follows. Two bugs can lose a write in the same test, so the kind

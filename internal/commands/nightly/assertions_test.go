@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestAssertionsThatNoRunReachedAreListed(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/browser"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/site"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // shown serves a directory and returns the address of its pages.

@@ -20,8 +20,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/site"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // sandbox is the content security policy for the files of a run. Scripts of a page run in an opaque

@@ -16,9 +16,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/live"
 	"github.com/capsize-raft/capsize/internal/reports/site"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestAReportLinksToItsRunTheRunBeforeAndTheList(t *testing.T) {

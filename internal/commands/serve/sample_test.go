@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // sampleRuns makes a directory with so many runs: 25 tests, night after night. Some are steady, some are flaky,

@@ -26,8 +26,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/store"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/site"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Server serves the pages of one directory.

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/remains"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // Prefixes of the temporary directories of runs.

@@ -12,7 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // spool keeps the events of a history: in memory while they are few, and then in a temporary file, which is much

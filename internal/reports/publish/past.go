@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // earlierRun is a run with the verdict valid or invalid.

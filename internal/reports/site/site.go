@@ -19,7 +19,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
 

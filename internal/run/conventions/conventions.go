@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // Learner collects the answers of one cluster. The zero value is ready for use. Only the context of [Learner.Watch] is

@@ -8,8 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/application"
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/workloads/application"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // nodeField is a proposed entry of the key ignore.

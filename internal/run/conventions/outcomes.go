@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // A short test sees only a few of a server's errors. So this file describes its one success, and proposes a rule that

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Snapshots records an [evidence.SnapshotEvent] whenever a log or a status shows that a node has taken, installed or

@@ -5,7 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Flood keeps writing new keys at every node for the time of some elections, and leaves the last writes open. It

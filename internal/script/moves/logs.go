@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 )
 
 // Logs observes which writes a node has stored, by the last index in its status or by the keys in its files.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 )
 
 // withKeysUpTo returns a cluster in which n1 has one file, with the keys that have the numbers 1 to last.

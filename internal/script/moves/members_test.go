@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 )
 
 func TestAnInterceptedRequestIsSentOnlyAfterTheScriptHasActed(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Observation is what a script has found out about a part of its situation, at the time at which it has looked. The

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 func TestTheWeakestObservationDecides(t *testing.T) {

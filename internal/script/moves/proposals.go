@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Proposals are requests for removals that a script sends directly to the leader, so that they can overlap. The nemesis

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 )
 
 // SnapshotFile is the state of the file of a snapshot, which passes through several stages on the disk of a node. The

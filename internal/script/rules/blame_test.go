@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	_ "github.com/capsize-raft/capsize/nemesis" // registers the faults
 )
 

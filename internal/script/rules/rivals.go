@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // unjudgedRivals returns a forbidden move if two nodes have claimed to lead the same term and the rule exists to

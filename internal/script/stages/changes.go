@@ -1,7 +1,7 @@
 package stages
 
 import (
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 

@@ -3,7 +3,7 @@ package stages
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/timeline"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Event is an event of the timeline, or a line that its node has logged. The kind of a line is its template.

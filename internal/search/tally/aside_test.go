@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/run/aside"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/aside"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // guess is the result of a run that has set a possible violation aside.

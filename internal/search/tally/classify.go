@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
-	"github.com/capsize-raft/capsize/internal/run/aside"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/aside"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // Test is what a judged run means for its search.

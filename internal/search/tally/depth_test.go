@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestTheVerdictOfAThinSearchSaysHowDeepItWent(t *testing.T) {

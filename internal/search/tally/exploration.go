@@ -7,9 +7,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/record/aside"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/aside"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 // Conclude writes the numbers and the verdict to an exploration. The failures and the coverage of e must be complete,

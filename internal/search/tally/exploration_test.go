@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
 )
 
 func TestEachCaveatAndKindOfWarningOfAWorkerReachesTheSummaryOnce(t *testing.T) {

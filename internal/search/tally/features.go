@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // matchedPerUnmatched says how many tests whose answers all matched a rule of the system file outweigh one test with an

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // warningsPerKind bounds the warnings of a search, in which one bug may stall many tests.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // withAssertions returns the environment of a new process of the node, with a file for the assertions of an SDK of

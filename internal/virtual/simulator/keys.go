@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func (o operated) LookAtKeys(_ context.Context, skipped map[string]int) map[string]keyscan.Report {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
 )
 
 // recordMachines adds to the history what the comparison of the state machines has found.

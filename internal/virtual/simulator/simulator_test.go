@@ -17,8 +17,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/launch"
-	"github.com/capsize-raft/capsize/internal/run/load"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
+	"github.com/capsize-raft/capsize/internal/workloads/load"
 )
 
 const systemFile = `name: store

@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/rundir"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // isOutdatedAfter observes operations of the form "NODE F INPUT OUTPUT", which follow each other and are separated by

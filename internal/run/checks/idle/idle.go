@@ -11,7 +11,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/run/follow"
+	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
 

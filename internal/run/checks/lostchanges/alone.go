@@ -9,11 +9,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
-	"github.com/capsize-raft/capsize/internal/run/application"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
-	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/workloads/application"
+	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
 
 // aloneTime is how long a leader without followers gets to acknowledge a change.

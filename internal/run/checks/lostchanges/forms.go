@@ -7,8 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
-	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
 
 // learnPresence waits until any node shows a value, and learns from that answer.

@@ -13,12 +13,12 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
-	"github.com/capsize-raft/capsize/internal/run/application"
-	"github.com/capsize-raft/capsize/internal/run/aside"
+	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/load"
-	"github.com/capsize-raft/capsize/internal/run/pairs"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
+	"github.com/capsize-raft/capsize/internal/workloads/application"
+	"github.com/capsize-raft/capsize/internal/workloads/load"
+	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
 
 // begin returns the check, whose clients run the workload of the case.

@@ -8,8 +8,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/run/aside"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/aside"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Checker judges the observations that a run has recorded about its state machines.

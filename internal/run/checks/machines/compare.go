@@ -11,8 +11,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // comparison goes through the records in the order of their entries.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // A result may have a local field, and so may a snapshot, so two differences prove nothing. This file looks for a value

@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // content is a result or a snapshot. It is decoded only when it is needed, because most are equal on all nodes.

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/capsize-raft/capsize/internal/run/jsondiff"
+	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // valuePair has what two nodes have in one place. A missing value and a zero value are both empty, because many

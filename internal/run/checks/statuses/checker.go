@@ -13,8 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/run/aside"
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/aside"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // Checker reports the suspicion that a run has confirmed, as a violation of one of Raft's invariants.

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/run/aside"
+	"github.com/capsize-raft/capsize/internal/record/aside"
 )
 
 func TestAConfirmedSuspicionIsAViolationOnlyWithItsPremises(t *testing.T) {

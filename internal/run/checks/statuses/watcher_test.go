@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	_ "github.com/capsize-raft/capsize/internal/nemesis/catalog" // registers the faults
-	"github.com/capsize-raft/capsize/internal/run/evidence"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 const pollInterval = 100 * time.Millisecond

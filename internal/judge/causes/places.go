@@ -1,0 +1,123 @@
+package causes
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
+)
+
+// place is the part of an implementation that keeps an invariant.
+type place struct {
+	lookAt string
+	layers []string
+}
+
+func part(lookAt string, layers ...string) place { return place{lookAt, layers} }
+
+// placeOf refines the place that a finding names by the events that violate its invariant at a time.
+func (r *Run) placeOf(f checkers.Finding, v invariants.Violation, at time.Duration) place {
+	if r.fellWhileRunning(v) {
+		return part("where a running node sets its term, which no old message may lower, and which term it reports",
+			consensus)
+	}
+	p := part(f.LookAt, f.Layers...)
+	var revealing, other invariants.Event
+	if n := len(v.Events); n > 0 {
+		revealing, other = v.Events[0], v.Events[n-1]
+	}
+	ofTerms := v.Invariant == invariants.TermMonotone || v.Invariant == invariants.ElectionSafety
+	if ofTerms && len(v.Events) == 0 && len(r.powerFailures(0, cmp.Or(v.At, Untimed))) > 0 {
+		p.lookAt += ", and for a missing fsync of the term and the vote"
+	}
+	switch v.Invariant {
+	case invariants.ElectionSafety, invariants.VoteQuorum, invariants.CommitRule:
+		if !r.Timeline.KeepsVoters(0, at) {
+			return part(p.lookAt+", also while the members change", membership, p.layers[0])
+		}
+	case invariants.Durability:
+		if isAboutVote(v) {
+			return part("where a node stores, restores and clears its vote", consensus, storage)
+		} else if revealing.Kind != invariants.Boot {
+			return part("which entries a follower acknowledges, and which messages make it truncate its log", replication)
+		}
+	case invariants.PersistBeforeSend:
+		if revealing.Kind == invariants.AckSend {
+			p.layers = []string{replication, storage}
+		}
+	case invariants.StateMachine:
+		if other.Digest != 0 && other.Digest != revealing.Digest {
+			return part("whether applying an entry is deterministic, and what a snapshot restores", stateMachine, sessions)
+		}
+	case invariants.Membership:
+		if revealing.Kind == invariants.Boot {
+			return part("what a start reads from the disk, and which ID a new member gets", storage, membership)
+		}
+	}
+	return p
+}
+
+// isAboutVote reports whether a violation is that a node no longer has its durable vote.
+func isAboutVote(v invariants.Violation) bool {
+	return v.Invariant == invariants.Durability && len(v.Events) > 1 && v.Events[len(v.Events)-1].Candidate != ""
+}
+
+// fellWhileRunning reports whether a violation is a term that fell although its node did not restart meanwhile.
+func (r *Run) fellWhileRunning(v invariants.Violation) bool {
+	if v.Invariant != invariants.TermMonotone {
+		return false
+	}
+	if len(v.Events) > 0 {
+		lower, higher := v.Events[0], v.Events[len(v.Events)-1]
+		return lower.Kind != invariants.Boot && lower.Incarnation == higher.Incarnation
+	}
+	lower := r.Timeline.ReportsUntil(v.At)[v.Node].Term
+	higher := time.Duration(-1) // when the node last reported a higher term
+	exited := false
+	for i := 0; i < len(r.History) && r.History[i].Time <= v.At; i++ {
+		switch e := &r.History[i]; {
+		case e.Node != v.Node:
+		case e.F == histories.Exited:
+			exited = true
+		case e.Status != nil && e.Status.Up && e.Status.Term > lower:
+			higher = e.Time
+			exited = false
+		}
+	}
+	mayHaveStopped := func(f timeline.Fault) bool {
+		return f.Inject <= v.At && f.End(histories.Forever) >= higher && r.Timeline.MayStop(&f, v.Node)
+	}
+	return !exited && !slices.ContainsFunc(r.Timeline.Faults, mayHaveStopped)
+}
+
+// The errors of the reference node, etcd-raft and hashicorp/raft, and of the Rafts that are derived from them.
+var (
+	missingEntries = lazy.Compile(`tocommit\(\d+\) is out of range|committed, but the log ends`)
+	replacedEntry  = lazy.Compile(`(?i)is committed with term|(conflict|truncat|overwrit|replac).*\bcommit|` +
+		`\bcommitted\b.*(conflict|truncat|overwrit|replac|differ|mismatch)`)
+)
+
+// storageError matches the output of a process that fails while it reads its files.
+var storageError = lazy.Compile(`\bEOF|(?i:corrupt|checksum|crc|decod|unmarshal|deserial|pars(e|ing)|no such file|` +
+	`(\b|_)(wal\b|torn\b|load|open|replay|restor|recover(y|ing|\b)))`)
+
+// placeOfExit concludes a place from an error that says which invariant is broken. Other errors have none, because they
+// only reveal damage that any layer can have done. For example, "log not found" can follow from a compaction, from an
+// old snapshot or from a lost entry.
+func (r *Run) placeOfExit(message string, at time.Duration) place {
+	switch {
+	case missingEntries.MatchString(message):
+		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
+	case storageError.MatchString(message): // A file can be truncated too.
+	case replacedEntry.MatchString(message) && !r.Timeline.KeepsVoters(0, at):
+		return part("which majorities commit and elect while the members change", replication, membership)
+	case replacedEntry.MatchString(message):
+		return part("when an entry counts as committed, and how voters compare logs", replication, consensus)
+	}
+	return place{}
+}
