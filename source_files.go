@@ -46,13 +46,13 @@ import "embed"
 //go:embed internal/base/radix/radix.go
 //go:embed internal/base/secrets/adopted.go internal/base/secrets/escapes.go internal/base/secrets/files.go internal/base/secrets/kept.go internal/base/secrets/readers.go internal/base/secrets/rewrite.go internal/base/secrets/secrets.go internal/base/secrets/values.go
 //go:embed internal/base/self/command.go internal/base/self/self.go internal/base/self/version.go
-//go:embed internal/base/sizes/sizes.go
+//go:embed internal/base/sizes/bytes.go internal/base/sizes/sizes.go
 //go:embed internal/base/userns/groups_linux.go internal/base/userns/userns.go internal/base/userns/userns_linux.go internal/base/userns/userns_other.go
 //go:embed internal/base/usertext/check.go internal/base/usertext/json.go internal/base/usertext/usertext.go
 //go:embed internal/base/wait/wait.go
 //go:embed internal/base/words/links.go internal/base/words/words.go
 //go:embed internal/base/workcopy/base.go internal/base/workcopy/branch.go internal/base/workcopy/diff.go internal/base/workcopy/head.go internal/base/workcopy/replace.go internal/base/workcopy/state.go internal/base/workcopy/workcopy.go
-//go:embed internal/base/yamlfile/documents.go internal/base/yamlfile/values.go internal/base/yamlfile/yamlfile.go
+//go:embed internal/base/yamlfile/documents.go internal/base/yamlfile/fields.go internal/base/yamlfile/values.go internal/base/yamlfile/yamlfile.go
 //go:embed internal/base/zstdframe/zstdframe.go
 //go:embed internal/checkers/consensus/agreement.go internal/checkers/consensus/consensus.go internal/checkers/consensus/leaders.go internal/checkers/consensus/loglines.go internal/checkers/consensus/traces.go
 //go:embed internal/checkers/coverage/coverage.go internal/checkers/coverage/faults.go internal/checkers/coverage/integrity.go internal/checkers/coverage/silence.go internal/checkers/coverage/storage.go
@@ -203,7 +203,7 @@ import "embed"
 //go:embed internal/nodes/requests/requests.go
 //go:embed internal/nodes/startup/startup.go
 //go:embed internal/nodes/traits/traits.go
-//go:embed internal/plans/faults.go internal/plans/file.go internal/plans/given.go internal/plans/known.go internal/plans/plans.go internal/plans/saved.go internal/plans/usage.go
+//go:embed internal/plans/faults.go internal/plans/file.go internal/plans/given.go internal/plans/known.go internal/plans/options.go internal/plans/plans.go internal/plans/releases.go internal/plans/usage.go
 //go:embed internal/plans/plankey/plankey.go internal/plans/plankey/table.go
 //go:embed internal/programs/programs.go
 //go:embed internal/programs/agent/agent.go
@@ -214,7 +214,7 @@ import "embed"
 //go:embed internal/record/aside/aside.go internal/record/aside/controls.go
 //go:embed internal/record/evidence/applications.go internal/record/evidence/crash.go internal/record/evidence/evidence.go internal/record/evidence/fisher.go internal/record/evidence/groups.go internal/record/evidence/mechanism.go internal/record/evidence/shared.go internal/record/evidence/stacks.go internal/record/evidence/story.go
 //go:embed internal/record/follow/collector.go internal/record/follow/copies.go internal/record/follow/follow.go
-//go:embed internal/record/rundir/active.go internal/record/rundir/bytes.go internal/record/rundir/checksums.go internal/record/rundir/conditions.go internal/record/rundir/digest.go internal/record/rundir/environment.go internal/record/rundir/facts.go internal/record/rundir/id.go internal/record/rundir/inventory.go internal/record/rundir/job.go internal/record/rundir/lock_other.go internal/record/rundir/lock_unix.go internal/record/rundir/measures.go internal/record/rundir/olderplan.go internal/record/rundir/outcome.go internal/record/rundir/promises.go internal/record/rundir/replacing.go internal/record/rundir/results.go internal/record/rundir/run.go internal/record/rundir/rundir.go internal/record/rundir/tails.go internal/record/rundir/upgrade.go
+//go:embed internal/record/rundir/active.go internal/record/rundir/checksums.go internal/record/rundir/conditions.go internal/record/rundir/digest.go internal/record/rundir/environment.go internal/record/rundir/facts.go internal/record/rundir/id.go internal/record/rundir/inventory.go internal/record/rundir/job.go internal/record/rundir/lock_other.go internal/record/rundir/lock_unix.go internal/record/rundir/measures.go internal/record/rundir/olderplan.go internal/record/rundir/outcome.go internal/record/rundir/plan.go internal/record/rundir/promises.go internal/record/rundir/replacing.go internal/record/rundir/results.go internal/record/rundir/run.go internal/record/rundir/rundir.go internal/record/rundir/tails.go internal/record/rundir/upgrade.go
 //go:embed internal/record/statement/statement.go
 //go:embed internal/reports/excerpt/derived.go internal/reports/excerpt/excerpt.go internal/reports/excerpt/sample.go internal/reports/excerpt/stacks.go internal/reports/excerpt/trace.go internal/reports/excerpt/words.go
 //go:embed internal/reports/leadcount/leadcount.go

@@ -244,7 +244,7 @@ type sources struct {
 	systemIsFile bool        // the key system named the system file
 }
 
-// applySaved lets a saved plan keep the meaning that [plans.Load] gives it, unless the user has chosen other values.
+// applySaved lets a saved plan keep the meaning that [rundir.LoadPlan] gives it, unless the user has chosen other values.
 // It keeps its release only with its own system and program.
 func (s *sources) applySaved(plan *harness.Plan) {
 	if s.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(s.file) {
@@ -256,7 +256,7 @@ func (s *sources) applySaved(plan *harness.Plan) {
 	if s.origin(plankey.ElectionLimit) == byDefault {
 		plan.ElectionLimit = plans.NoLimit
 	}
-	saved, err := plans.Load(s.file)
+	saved, err := rundir.LoadPlan(s.file)
 	if err != nil || s.origin(plankey.SystemVersion) > byFile {
 		return // After an error, the edited file is read as any other configuration.
 	}
@@ -419,6 +419,7 @@ func unknown(message, name string, known []string) error {
 func decode(v *viper.Viper) (plan harness.Plan, err error) {
 	err = v.Unmarshal(&plan, func(c *mapstructure.DecoderConfig) {
 		c.TagName = "yaml"
+		c.SquashTagOption = "inline"
 		c.WeaklyTypedInput = false
 		c.DecodeHook = mapstructure.ComposeDecodeHookFunc(asInFlag, mapstructure.StringToTimeDurationHookFunc(),
 			mapstructure.TextUnmarshallerHookFunc(), mapstructure.StringToBoolHookFunc(),

@@ -25,6 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -103,7 +104,7 @@ func TestEachFormOfAFileIsReadLikeTheCleanOneOrRefusedWithTheCause(t *testing.T)
 		"history.jsonl": {`{"capsize":"history","version":1}` + "\n" +
 			both(`{"index":%[2]d,"time":0,"process":0,"type":"%[1]s","f":"write","value":"grün"}`), history},
 		"porcupine.json": {"[\n" + `{"ClientId":0,"Input":{"Op":"put","Value":"grün"},"Call":1,"Return":2}]`, history},
-		"plan.yaml":      {"# note\nlog-pattern: grün\n", func(path string) (any, error) { return plans.Load(path) }},
+		"plan.yaml":      {"# note\nlog-pattern: grün\n", func(path string) (any, error) { return rundir.LoadPlan(path) }},
 		"system.yaml": {"# note\nenv: {A: grün}\n" + string(system), func(path string) (any, error) {
 			spec, err := command.Load(path)
 			if err != nil {

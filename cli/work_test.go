@@ -15,6 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -122,14 +123,14 @@ func (w *witness) write(path string, v reflect.Value) {
 }
 
 func (w *witness) writeFields(path string, v reflect.Value) {
-	for field, value := range v.Fields() {
-		key, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-		switch {
-		case v.Type() != reflect.TypeFor[harness.Plan]():
-			w.write(path+"."+field.Name, value)
-		case key != "":
-			w.write(path+".plan."+key, value)
+	if v.Type() == reflect.TypeFor[harness.Plan]() {
+		for key, field := range yamlfile.Fields(v.Type()) {
+			w.write(path+".plan."+key, v.FieldByIndex(field.Index))
 		}
+		return
+	}
+	for field, value := range v.Fields() {
+		w.write(path+"."+field.Name, value)
 	}
 	if v.Type() == reflect.TypeFor[suite.Call]() {
 		config := filepath.Join("child", "plan.yaml")

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -32,7 +33,7 @@ func TestEveryKindOfYAMLFileHasAnchorsAndALimitAndIsReadWhole(t *testing.T) {
 		load       func(path string) (right bool, err error)
 	}{
 		{"plan", plan, func(path string) (bool, error) {
-			p, err := plans.Load(path)
+			p, err := rundir.LoadPlan(path)
 			return p.Nodes == 1, err
 		}},
 		{"plan", plan, func(path string) (bool, error) {

@@ -90,7 +90,7 @@ func (r *run) saveInputs() (err error) {
 	if err := facts.Save(r.Dir); err != nil {
 		return err
 	}
-	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.Digest(r.plan.system.title))); err != nil {
+	if err := rundir.SaveDigest(r.Dir, facts.Summarize(r.plan.digest())); err != nil {
 		return err
 	}
 	r.Recorder, err = histories.Create(r.Dir.History(), histories.Header{Run: r.ID})
@@ -152,19 +152,16 @@ func (r *run) reportProblem(err error) {
 	}
 }
 
-// phasesPlan returns the values of the plan that the phases of a run need.
+// phasesPlan returns the plan with what the phases of a run need to know about its system.
 func (r *run) phasesPlan() probe.Plan {
 	p := r.plan
 	promises := p.system.promises
 	plan := probe.Plan{
-		Nodes: p.NodeNames(), Clients: p.Concurrency, ExtraClients: p.hasExtraClients(), End: p.Pace().End(),
-		OpTimeout: p.OpTimeout, MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
-		ReadyLimit: p.ReadyLimit, RecoveryLimit: p.RecoveryLimit, Promises: promises, Traits: p.declaredTraits(),
-		OwnNodes: p.system.isReference || p.system.isLibrary, IgnoreIndexes: p.IgnoreIndexes,
-		ProbeEachNode: p.ProbeEachNode, ProbeFaults: p.ProbeFaults, ProbeSeed: p.Seed, Preload: p.preload(),
-		NodeEnv: p.NodeEnv, LogPattern: p.LogPattern, LogIgnore: p.LogIgnore, Known: p.knownFindings(),
-		Failovers: r.failovers(),
+		Plan: p.Plan, Promises: promises, Traits: p.declaredTraits(), OwnNodes: p.system.isReference || p.system.isLibrary,
+		Nodes: p.NodeNames(), End: p.LatestEnd(), MinFinalTimeout: minFinalTimeout, Backoff: clientloop.DefaultBackoff,
+		Preload: p.preload(), Known: p.knownFindings(), Failovers: r.failovers(),
 	}
+	plan.ExtraClients = p.hasExtraClients()
 	if r.options.questions != nil {
 		plan.Questions = *r.options.questions
 	}

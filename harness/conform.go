@@ -19,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/internal/run/conventions"
@@ -127,7 +126,7 @@ func playForConform(ctx context.Context, plan Plan, script, usersRuns string) (c
 
 // keepRun copies a temporary run to a directory of runs, and returns the path of its report.
 func keepRun(temporary Directory, runs string) (report string, err error) {
-	plan, err := plans.Load(temporary.Plan())
+	plan, err := rundir.LoadPlan(temporary.Plan())
 	if err != nil {
 		return "", err
 	}

@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -18,7 +17,7 @@ func LoadDigest(d Directory) (rundir.Digest, error) {
 		return digest, nil
 	}
 	damaged := !errors.As(err, new(*fs.PathError)) // it was read, but not understood
-	plan, err := plans.OfRun(d)
+	plan, err := rundir.PlanOf(d)
 	if err != nil && (!damaged || errors.Is(err, fs.ErrNotExist)) {
 		return digest, err
 	}
@@ -34,7 +33,7 @@ func LoadDigest(d Directory) (rundir.Digest, error) {
 	if plan.HasSystemFile() {
 		title = cmp.Or(fileDefaults(&plan).Name, title) // a list of runs also shows one whose file is damaged
 	}
-	digest = facts.Summarize(plan.Digest(title))
+	digest = facts.Summarize(rundir.DigestOf(&plan, title))
 	digest.Damaged = damaged
 	judgement, err := rundir.LoadJudgement(d)
 	if err != nil {
@@ -43,3 +42,5 @@ func LoadDigest(d Directory) (rundir.Digest, error) {
 	digest.Title, digest.Kind = judgement.Title, judgement.Kind
 	return digest.Judged(judgement.Verdict, judgement.Headline, judgement.Results), nil
 }
+
+func (p *resolvedPlan) digest() rundir.Digest { return rundir.DigestOf(&p.Plan, p.system.title) }

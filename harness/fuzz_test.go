@@ -6,7 +6,6 @@ import (
 	"os"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -27,7 +26,7 @@ func FuzzPlan(f *testing.F) {
 		if err := os.WriteFile(dir.Plan(), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		plan, err := plans.Load(dir.Plan())
+		plan, err := rundir.LoadPlan(dir.Plan())
 		if err != nil {
 			return
 		}
@@ -35,7 +34,7 @@ func FuzzPlan(f *testing.F) {
 			t.Fatal(err)
 		}
 		// Their texts are compared, because an empty list is the same as none.
-		if again, err := plans.Load(dir.Plan()); err != nil || fmt.Sprintf("%+v", again) != fmt.Sprintf("%+v", plan) {
+		if again, err := rundir.LoadPlan(dir.Plan()); err != nil || fmt.Sprintf("%+v", again) != fmt.Sprintf("%+v", plan) {
 			t.Errorf("the plan\n%+v\nis saved as\n%+v\n%v", plan, again, err)
 		}
 	})

@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/reports"
@@ -56,7 +55,7 @@ func loadRun(dir Directory) (r *recorded, err error) {
 	if r.Run, err = rundir.Load(dir); err != nil {
 		return nil, err
 	}
-	plan, err := plans.OfRun(dir)
+	plan, err := rundir.PlanOf(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +135,7 @@ func (r *recorded) judge(ctx context.Context) *Judgement {
 // writeReports writes the digest and the reports of a judged run.
 func (r *recorded) writeReports(j *Judgement) (*Judgement, *reports.Run, error) {
 	report := r.report(j)
-	return j, report, publish.Run(r.Run, report, r.plan.Digest(r.plan.system.title))
+	return j, report, publish.Run(r.Run, report, r.plan.digest())
 }
 
 func (r *recorded) report(j *Judgement) *reports.Run {

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestARunSavesTheShippedFindingsOfItsSystem(t *testing.T) {
@@ -89,7 +90,7 @@ func TestAnEntryWithAnEmptyConditionIsRefusedButAStoredRunOpens(t *testing.T) {
 			case "list":
 				plan.Known = plans.KnownFindings{path}
 			case "plan":
-				plan, err = plans.Load(path)
+				plan, err = rundir.LoadPlan(path)
 			case "system":
 				plan.System = "command"
 				plan.SystemFile = path

@@ -5,18 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/workloads/load"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 )
 
-var loads = []string{load.Steady, load.Ramp, load.Bursts}
+var loads = []string{plans.Steady, plans.Ramp, plans.Bursts}
 
 // Loads returns the values of Plan.Load.
 func Loads() []string { return slices.Clone(loads) }
-
-// zipfian is the value of Plan.KeyDistribution that prefers a few keys.
-const zipfian = "zipfian"
 
 // validateLoad validates the distribution of the operations over keys and time, and the size of their values.
 func (p *resolvedPlan) validateLoad() error {
@@ -33,7 +30,7 @@ func (p *resolvedPlan) validateLoad() error {
 	if err := p.validatePreload(); err != nil {
 		return err
 	}
-	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, "uniform"), []string{"uniform", zipfian})
+	return oneOf("key-distribution", cmp.Or(p.KeyDistribution, plans.Uniform), []string{plans.Uniform, plans.Zipfian})
 }
 
 // canDelete reports whether the clients of the system delete keys.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
@@ -68,7 +67,7 @@ func relocateCopy(spec *command.Spec, run string) {
 // and of the results if they do not exist on this machine. It does nothing if the directory has no run.
 func Relocate(p *Plan, run Directory) {
 	facts, factsErr := rundir.LoadFacts(run)
-	saved, planErr := plans.Load(run.Plan())
+	saved, planErr := rundir.LoadPlan(run.Plan())
 	if factsErr != nil || planErr != nil {
 		return
 	}

@@ -107,7 +107,7 @@ func withRelease(p Plan) Plan {
 
 // PlanFields returns the keys and values of a run's plan, in order.
 func PlanFields(d Directory) ([]reports.Field, error) {
-	plan, err := plans.OfRun(d)
+	plan, err := rundir.PlanOf(d)
 	if err != nil {
 		return nil, err
 	}

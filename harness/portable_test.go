@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -30,7 +29,7 @@ func TestTheFilesInAReportHaveNoPathOfThisMachine(t *testing.T) {
 	if err := errors.Join(files.WriteFile(r.Dir.Plan(), []byte(report.Inputs[0].Value)), files.WriteFile(r.Dir.Schedule(), nil)); err != nil {
 		t.Fatal(err)
 	}
-	if plan, err := plans.Load(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
+	if plan, err := rundir.LoadPlan(r.Dir.Plan()); err != nil || plan.Seed != 7 || plan.UpgradeTo != "v2" || plan.NodeBinary != "./node-binary/node" {
 		t.Errorf("%+v: %v", plan, err)
 	}
 	if r.addInputs(&report, new(Judgement)); !strings.HasSuffix(report.Elsewhere, " --schedule schedule.yaml") {

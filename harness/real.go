@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/probe"
+	"github.com/capsize-raft/capsize/internal/workloads/load"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -58,9 +59,9 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 		r.Note("--library-snapshots has no effect on real processes, so lower the settings of the program itself")
 	}
 	plan := deploy.Plan{
-		Given: p.Plan, Plan: r.phasesPlan(),
+		Plan: r.phasesPlan(),
 		System: probe.System{
-			Workload: workload, Generator: p.Pace().Of(workload.NewGenerator(p.Seed, p.Concurrency)),
+			Workload: workload, Generator: load.Paced(&p.Plan, workload.NewGenerator(p.Seed, p.Concurrency)),
 			Groups: probe.GroupsOf(p.system.groups, p.placement()),
 		},
 		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },

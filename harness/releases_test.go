@@ -7,7 +7,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
 	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
@@ -47,7 +46,7 @@ func TestASavedPlanNamesTheDefaultRelease(t *testing.T) {
 		if err := SavePlan(&plan, path); err != nil {
 			t.Fatal(err)
 		}
-		loaded, err := plans.Load(path)
+		loaded, err := rundir.LoadPlan(path)
 		if err != nil || loaded.SystemVersion != c.want || plan.SystemVersion != c.version {
 			t.Errorf("%+v is saved with %q, and has become %q: %v", c, loaded.SystemVersion, plan.SystemVersion, err)
 		}
@@ -69,7 +68,7 @@ func TestOnlyASavedPlanWithoutAReleaseGetsTheFormerDefault(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if plan, err := plans.Load(path); err != nil || plan.SystemVersion != want {
+		if plan, err := rundir.LoadPlan(path); err != nil || plan.SystemVersion != want {
 			t.Errorf("%q has the release %q, want %q: %v", text, plan.SystemVersion, want, err)
 		}
 	}

@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -10,7 +11,7 @@ type (
 	// Directory is a run directory: everything that is known about one run. Its methods return the paths of its files.
 	Directory = rundir.Directory
 	// Bytes is an amount of memory or disk space. Its text is a number with a unit: 512MiB, 2GiB.
-	Bytes = rundir.Bytes
+	Bytes = sizes.Bytes
 	// Judgement is verdict.json: the Status, Headline, Problems and Notes of a run, and the Results of its checkers.
 	Judgement = rundir.Judgement
 	// Problem is something that kept the harness from completing a run, with its Kind, Node and Text.

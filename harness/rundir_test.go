@@ -16,7 +16,6 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/run/conform"
@@ -32,7 +31,7 @@ func TestPlansOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 	}
 	for _, path := range paths {
 		old := keysOf(t, path)
-		plan, err := plans.Load(path)
+		plan, err := rundir.LoadPlan(path)
 		if err != nil {
 			t.Errorf("%s: %v", path, err)
 			continue

@@ -69,7 +69,7 @@ func (p *resolvedPlan) completeFaults(planned nemesis.Schedule) (nemesis.Schedul
 	if err != nil {
 		return planned, err
 	}
-	if err := planned.Validate(p.NodeNames(), p.Pace().End()); err != nil {
+	if err := planned.Validate(p.NodeNames(), p.LatestEnd()); err != nil {
 		return planned, err
 	}
 	return planned, p.checkStepGroups(planned)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/checkers/service"
-	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestTheTimeLimitOfAQuorumIsThePlansOrTheSystems(t *testing.T) {
@@ -73,7 +73,7 @@ func TestOnlyANewPlanWithoutAStatedLimitGetsLimitsOnElections(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		plan, err := plans.Load(path)
+		plan, err := rundir.LoadPlan(path)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
@@ -59,7 +60,7 @@ func TestTheScheduleOfASimulationIsInItsDirectory(t *testing.T) {
 	plan := virtualPlan(t, "register")
 	plan.Schedule = scheduleFile(t, "{at: 1s, duration: 1s, fault: pause, target: n1}")
 	_, dir := simulate(t, plan)
-	saved, err := plans.Load(dir.Plan())
+	saved, err := rundir.LoadPlan(dir.Plan())
 	if err != nil || saved.Schedule != filepath.Base(dir.Schedule()) {
 		t.Errorf("the plan names %q, %v", saved.Schedule, err)
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -53,7 +52,7 @@ func TestThePlanOfAReportNamesTheProgramsThatHaveChanged(t *testing.T) {
 	if err := rundir.AddChecksums(path, map[string]string{"bin/a b": "01", "c\nnodes: 0": "02"}); err != nil {
 		t.Fatal(err)
 	}
-	if loaded, err := plans.Load(path); err != nil || loaded.Nodes != plan.Nodes {
+	if loaded, err := rundir.LoadPlan(path); err != nil || loaded.Nodes != plan.Nodes {
 		t.Fatalf("the plan has %d nodes: %v", loaded.Nodes, err)
 	}
 	text, err := os.ReadFile(path)

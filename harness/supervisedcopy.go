@@ -21,7 +21,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -88,7 +87,7 @@ func performSupervisedTask() error {
 	sharedagent.From(ctx).PrefersThisProcess = !task.ServesFUSE
 	log.SetOutput(io.Discard) // the messages of that agent would be mixed with the result
 	secrets.UseFiles(task.SecretFiles)
-	given, err := plans.Load(filepath.Join(job.Root, planName))
+	given, err := rundir.LoadPlan(filepath.Join(job.Root, planName))
 	if err != nil {
 		return err
 	}
@@ -166,7 +165,7 @@ func (r *run) testAsCopy(ctx context.Context, complete nemesis.Schedule, task su
 	}
 	plan.Failovers = task.Failovers
 	plan.Directory = filepath.Join(job.Root, hostsName)
-	plan.Given.TimeLimit = 0 // the line of progress would format it
+	plan.TimeLimit = 0 // the line of progress would format it
 	if complete.Script == nil {
 		plan.Feed = later.feed()
 	}

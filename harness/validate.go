@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/workloads/load"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -177,7 +176,7 @@ func (p *resolvedPlan) validateClients() error {
 	if err := oneOf("load", p.Load, loads); err != nil {
 		return err
 	}
-	if p.Load == load.Ramp && p.Rate == 0 {
+	if p.Load == plans.Ramp && p.Rate == 0 {
 		return InvalidValue("load", p.Load, "a --rate above 0 to ramp up to")
 	}
 	if p.Keys < 1 || p.Keys > 10000 {

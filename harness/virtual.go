@@ -80,20 +80,13 @@ func (p *resolvedPlan) validateVirtualFile() error {
 	return invalid("system-file", p.SystemFile, reason)
 }
 
-// setup returns what the plan says about its system.
-func (p *resolvedPlan) setup() systems.Setup {
-	return systems.Setup{
-		Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs, Groups: p.Groups, Seed: p.Seed,
-	}
-}
-
 // buildVirtual returns the system of a valid plan in virtual time, and builds its program.
 func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*protocol.System, *virtual.Program, error) {
 	if p.HasSystemFile() {
 		return p.buildVirtualFile(ctx, out)
 	}
 	registered := p.system
-	setup := p.setup()
+	setup := protocol.SetupOf(&p.Plan)
 	setup.Version = cmp.Or(setup.Version, registered.simulatedVersion, registered.release)
 	system, err := protocol.NewSystem(registered.Simulated, setup, p.NodeNames())
 	if err != nil {
@@ -237,19 +230,17 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 func (r *run) virtualJob(complete nemesis.Schedule) protocol.Job {
 	p := r.plan
 	job := protocol.Job{
-		Plan: r.phasesPlan(), Setup: p.setup(), SecretFiles: secrets.Files(),
-		Schedule: complete, LinkDelay: p.LinkDelay, Workload: p.Workload, Load: p.loadOptions(), Pace: p.Pace(),
-		History: r.Dir.History(), NodeDir: make(map[string]string), StrictNames: p.StrictNames,
-		Start: p.system.file.VirtualStart(), LibrarySnapshots: p.LibrarySnapshots,
+		Plan: r.phasesPlan(), Faults: complete, WorkloadOptions: p.loadOptions(), Start: p.system.file.VirtualStart(),
+		SecretFiles: secrets.Files(), History: r.Dir.History(), NodeDir: make(map[string]string),
 	}
 	if p.HasSystemFile() {
-		job.System = r.Dir.System()
+		job.SystemFile = r.Dir.System()
 	}
 	job.RecoveryLimit += p.startAllowance()
 	if job.ServeWithin > 0 {
 		job.ServeWithin += p.startAllowance()
 	}
-	job.Load.Placement = nil
+	job.WorkloadOptions.Placement = nil
 	job.Disturbed = complete.HasFaults()
 	for _, node := range job.Nodes {
 		job.NodeDir[node] = r.Dir.Node(node)

@@ -28,9 +28,8 @@ func builtInWorkloads() map[string]func(*resolvedPlan) (workloads.Workload, erro
 func (p *resolvedPlan) loadOptions() load.Options {
 	queues := p.system.file.Queues()
 	return load.Options{
-		Nodes: p.NodeNames(), Keys: p.Keys, OpsPerKey: p.OpsPerKey, Zipfian: p.KeyDistribution == zipfian,
-		Swapless: p.isSwapless(), ValueSize: int64(p.ValueSize), Placement: p.placement(),
-		Deletes: p.Deletes, Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
+		LoadOptions: p.LoadOptions, Nodes: p.NodeNames(), Swapless: p.isSwapless(), Placement: p.placement(),
+		Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
 		Requests: p.system.file.OwnRequests(), Lock: p.system.file.Locks(),
 	}
 }

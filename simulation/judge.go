@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
@@ -135,7 +134,7 @@ const needProgram = "a whole program (checker simulate --system)"
 func redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
 	run, runErr := rundir.Load(dir)
 	judgement, judgementErr := rundir.LoadJudgement(dir)
-	plan, planErr := plans.Load(dir.Plan())
+	plan, planErr := rundir.LoadPlan(dir.Plan())
 	if err := errors.Join(runErr, judgementErr, planErr); err != nil {
 		return nil, nil, err
 	}
@@ -147,5 +146,5 @@ func redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
 	report.System = plan.System
 	report.Seed = plan.Seed
 	report.Plan = publish.PlanFields(plan)
-	return judgement, report, publish.Run(run, report, plan.Digest(plan.System))
+	return judgement, report, publish.Run(run, report, rundir.DigestOf(&plan, plan.System))
 }

@@ -146,10 +146,10 @@ func (o *attempt) phases() probe.Config {
 	every := time.Duration(float64(time.Second) / p.Rate)
 	paced := generators.Stagger(every, p.Workload.NewGenerator(o.Seed, p.Concurrency))
 	config := probe.Config{
-		Nodes: c.names, Clients: p.Concurrency, End: c.history.Elapsed() + p.TimeLimit,
+		Nodes: c.names, Concurrency: p.Concurrency, End: c.history.Elapsed() + p.TimeLimit,
 		Disturbed: o.Schedule.HasFaults(), Backoff: clientloop.Backoff{Min: retryAfter, Max: retryAfter},
 		OpTimeout: p.OpTimeout, AnswerTimeout: p.OpTimeout,
-		ReadyLimit: p.RecoveryLimit, RecoveryLimit: p.RecoveryLimit, ProbeSeed: o.Seed,
+		ReadyLimit: p.RecoveryLimit, RecoveryLimit: p.RecoveryLimit, Seed: o.Seed,
 		ServeWithin: max(0, p.ServeWithin),
 		Adapter:     simulated.Adapter(c.clients.openProbe), Groups: p.groups(o.Seed), Client: c.clients.connect,
 		Workload: p.Workload, Generator: generators.Idle(o.Seed, p.idle, paced), ProbeRepeatsUpdate: true,

@@ -13,6 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/cli"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/programs/agent"
 	"github.com/capsize-raft/capsize/internal/programs/bridge"
 	"github.com/capsize-raft/capsize/internal/programs/raftnode"
@@ -90,11 +91,8 @@ func flagsIn(command, help string) (lines []string) {
 // those that it uses.
 func acceptedFlagsOfRun(t *testing.T, command string) (lines []string) {
 	argv := append(strings.Fields(command), "--help")
-	for field := range reflect.TypeFor[harness.Plan]().Fields() {
-		if !field.IsExported() {
-			continue
-		}
-		flag, _, _ := strings.Cut("--"+field.Tag.Get("yaml"), ",")
+	for key, field := range yamlfile.Fields(reflect.TypeFor[harness.Plan]()) {
+		flag := "--" + key
 		if field.Type.Kind() == reflect.Bool || field.Type == reflect.TypeFor[*bool]() {
 			argv, lines = append(argv, flag), append(lines, command+" "+flag)
 		} else {

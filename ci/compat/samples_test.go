@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
-	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -154,7 +154,7 @@ func groupsOf(t *testing.T, dir string) int {
 func TestAnOldPlanKeepsItsValues(t *testing.T) {
 	eachSample(t, "plan*.yaml", func(t *testing.T, name string) {
 		path, saved := filepath.Join(root, "ci", "compat", samples, name), filepath.Join(t.TempDir(), "plan.yaml")
-		plan, err := plans.Load(path)
+		plan, err := rundir.LoadPlan(path)
 		must(t, err)
 		must(t, harness.SavePlan(&plan, saved))
 		want := read(t, path)

@@ -19,7 +19,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
@@ -276,7 +276,7 @@ func exploresASystemFile(u workerUser) {
 	}
 	u.checkRuns()
 	failure := result.Failures[0]
-	plan, err := plans.Load(filepath.Join(filepath.Dir(failure.Report), "plan.yaml"))
+	plan, err := rundir.LoadPlan(filepath.Join(filepath.Dir(failure.Report), "plan.yaml"))
 	if junit, _ := os.ReadFile(filepath.Join(result.Dir, "junit.xml")); err != nil || plan.Concurrency != 6 || plan.Keys != 1 ||
 		!bytes.Contains(junit, []byte(failure.Command)) {
 		u.t.Errorf("%+v, %v\n%s", plan, err, junit)
@@ -340,7 +340,7 @@ func TestKubernetesWorkersStartPodsOfTheirOwn(t *testing.T) {
 	text := u.run(1, "explore --workers=1 --cluster=kubernetes --workload=local-reads --nodes=3 --keys=1 --rate=200 "+
 		"--ready-limit=2m --budget=1h --shrink=0")
 	u.checkRuns()
-	plan, err := plans.Load(filepath.Join(u.dir, "runs/latest/plan.yaml"))
+	plan, err := rundir.LoadPlan(filepath.Join(u.dir, "runs/latest/plan.yaml"))
 	if err != nil || plan.Cluster != "kubernetes" || plan.KubeContext != "tenant" || plan.KubeNamespace != u.tenant.namespace {
 		t.Errorf("%+v, %v\n%s", plan, err, text)
 	}

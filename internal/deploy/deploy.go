@@ -23,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/knownlogs"
@@ -38,8 +37,6 @@ import (
 
 // Plan is the plan of a run, with what package harness has resolved from it.
 type Plan struct {
-	// Given is the plan as it is saved.
-	Given plans.Plan
 	probe.Plan
 	// System has the workload and the groups. The deployment adds the adapter and the hosts.
 	System probe.System
@@ -152,7 +149,7 @@ func (d *Deployment) prepare(process clusters.Process) clusters.Process {
 	process.Disk = d.schedule.Needs(agent.Disks)
 	process.MakesData = process.MakesData || d.plan.Limits.CreatesData
 	process.Generation = d.generation()
-	process.StrictNames = d.plan.Given.StrictNames
+	process.StrictNames = d.plan.StrictNames
 	return d.withFsyncs(process)
 }
 

@@ -58,7 +58,7 @@ type phasesCluster struct{ *Deployment }
 func (d phasesCluster) Begin(ctx context.Context) error {
 	d.watchers.Do(d.followLogs(ctx))
 	d.noteUnknownLeader(d.schedule)
-	if err := d.injector.DelayLinks(ctx, d.plan.Given.LinkDelay); err != nil {
+	if err := d.injector.DelayLinks(ctx, d.plan.LinkDelay); err != nil {
 		return fmt.Errorf("--link-delay: %w", err)
 	}
 	d.record.Recorder.Begin()
@@ -148,7 +148,7 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 		return
 	}
 	d.progress.Say("violation at %s: %s", checkers.Clock(alarm.At), alarm.Why)
-	if !d.plan.Given.StopOnViolation {
+	if !d.plan.StopOnViolation {
 		return
 	}
 	d.record.Update(func(f *rundir.Facts) {
@@ -156,7 +156,7 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 		// The note is not printed now, because the verdict shows it.
 		f.Notes = append(f.Notes, fmt.Sprintf("stopped early because of a violation at %s", checkers.Clock(alarm.At)))
 	})
-	if d.plan.Given.Hold > 0 {
+	if d.plan.Hold > 0 {
 		d.injector.KeepActive()
 	}
 	stop()
@@ -164,12 +164,12 @@ func (d *Deployment) stopAtAlarm(ctx context.Context, live *liveCheck, stop cont
 
 // pauseForInspection keeps the cluster and its active faults for the time of --hold.
 func (d *Deployment) pauseForInspection(ctx context.Context) {
-	if d.plan.Given.Hold == 0 {
+	if d.plan.Hold == 0 {
 		return
 	}
 	active := cmp.Or(strings.Join(d.injector.Active(), ", "), "none")
-	d.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", d.plan.Given.Hold, active)
-	wait.Sleep(ctx, d.plan.Given.Hold)
+	d.progress.Say("holding the cluster for %s (active faults: %s); press Ctrl-C to continue", d.plan.Hold, active)
+	wait.Sleep(ctx, d.plan.Hold)
 }
 
 // Heal heals all faults, also after an interruption.
@@ -220,7 +220,7 @@ func (d phasesCluster) Condition() probe.Condition { return d.condition() }
 func (d *Deployment) condition() probe.Condition {
 	alarmed := d.record.Facts().Alarm != nil
 	switch {
-	case alarmed && d.crashed(), d.plan.Given.StopOnViolation && d.unexcused.Load():
+	case alarmed && d.crashed(), d.plan.StopOnViolation && d.unexcused.Load():
 		return probe.Broken
 	case d.Phases != nil && d.Phases.KnownLogs.HasEndedTest():
 		return probe.Broken
@@ -260,7 +260,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 	return nemesis.Config{
 		Controller: d.Controller,
 		Schedule:   d.schedule.Only(schedule.LaterSteps),
-		Seed:       d.plan.Given.Seed,
+		Seed:       d.plan.Seed,
 		Nodes:      d.Cluster.Nodes(),
 		Processes:  processes,
 		Process:    d.nextProcess,
@@ -270,7 +270,7 @@ func (d *Deployment) nemesisConfig() nemesis.Config {
 		},
 		Groups:    &observer.Leaders,
 		InTurn:    observer.IsBlind,
-		WriteSize: phases.WriteSize(d.plan.Clients, int64(d.plan.Given.ValueSize)),
+		WriteSize: phases.WriteSize(d.plan.Concurrency, int64(d.plan.ValueSize)),
 		Clock:     d.nodeClock(),
 		Ready:     d.unlessBroken(d.Phases.Starter.Serves), ReadyLimit: d.plan.ReadyLimit,
 		CatchUp: d.Phases.Env.Progress.CatchUp, DiskErrorsNeedRestart: d.Phases.Env.Traits.DiskErrorsNeedRestart,

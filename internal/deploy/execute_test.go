@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -18,7 +17,7 @@ import (
 type changeable struct{ systems.Membership }
 
 func TestTheNemesisHasEverythingThatPlanAndSystemSay(t *testing.T) {
-	d := deployed(t, Plan{ReadyLimit: time.Hour, Given: plans.Plan{Seed: 7}}, alone{}, silent{})
+	d := deployed(t, Plan{ReadyLimit: time.Hour, Seed: 7}, alone{}, silent{})
 	d.Controller = new(control.Controller)
 	d.schedule = nemesis.Schedule{Seed: 7}
 	d.Can = systems.Capabilities{

@@ -86,7 +86,7 @@ func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, 
 		survey = survey.Without(agent.Disks, why).Without(faultspec.DataFiles, why)
 		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)
 	}
-	if d.plan.Given.UpgradeTo != "" {
+	if d.plan.UpgradeTo != "" {
 		why := "it works only in the first release, and --upgrade-to names another"
 		survey = survey.Without(schedule.GroupMembers, why)
 		survey = survey.Without(schedule.Restores, why).Without(schedule.Rebuilds, why)
@@ -102,10 +102,10 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 		return d.installer.Size(ctx, d.files, platform)
 	}
 	d.addLeftovers()
-	switch d.plan.Given.Cluster {
+	switch d.plan.Cluster {
 	case "docker":
 		options := docker.Options{
-			Run: d.record.ID, Image: d.plan.Given.Image, Nodes: len(d.plan.Nodes), Ports: system.Ports(), Disks: need.Disks,
+			Run: d.record.ID, Image: d.plan.Image, Nodes: len(d.plan.Nodes), Ports: system.Ports(), Disks: need.Disks,
 			Preflight: ssh.Preflight{Programs: size}, Say: d.progress.Say, Names: need.Names,
 		}
 		if d.Can.Image != "" {
@@ -121,10 +121,10 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 		return d.makePods(ctx, need)
 	case "ssh":
 		return ssh.New(ctx, ssh.Options{
-			Run: d.record.ID, Hosts: d.plan.Given.Hosts, Key: d.plan.Given.SSHKey, KnownHosts: d.plan.Given.SSHKnownHosts,
-			Config: d.plan.Given.SSHConfig, Ports: system.Ports(), Keep: d.plan.Given.KeepData,
+			Run: d.record.ID, Hosts: d.plan.Hosts, Key: d.plan.SSHKey, KnownHosts: d.plan.SSHKnownHosts,
+			Config: d.plan.SSHConfig, Ports: system.Ports(), Keep: d.plan.KeepData,
 			Preflight: ssh.Preflight{
-				Programs: size, ProbePort: cmp.Or(d.plan.Given.ProbePort, faultspec.ProbePort), Probes: need.Probes,
+				Programs: size, ProbePort: cmp.Or(d.plan.ProbePort, faultspec.ProbePort), Probes: need.Probes,
 				Say: d.progress.Say, OmitFaults: !need.AllFaults,
 			},
 		})
@@ -135,8 +135,8 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 		}
 		return local.New(local.Options{
 			Run: d.record.ID, Dir: dir, Nodes: len(d.plan.Nodes), Ports: system.Ports(),
-			BasePort: d.plan.Given.BasePort, Keep: d.plan.Given.KeepData, Names: need.Names, DirectClients: need.OnlyNodeLinks,
-			Namespaces: d.plan.Given.Cluster == "netns" || systems.CapabilitiesOf(system).OneAddress,
+			BasePort: d.plan.BasePort, Keep: d.plan.KeepData, Names: need.Names, DirectClients: need.OnlyNodeLinks,
+			Namespaces: d.plan.Cluster == "netns" || systems.CapabilitiesOf(system).OneAddress,
 		})
 	}
 }
@@ -151,7 +151,7 @@ func (p *Plan) newInstaller(remake func(context.Context) (systems.System, error)
 
 // listFiles records the files that every host gets.
 func (d *Deployment) listFiles(ctx context.Context) error {
-	agent, err := build.Find(programs.Agent, d.plan.Given.AgentBinary)
+	agent, err := build.Find(programs.Agent, d.plan.AgentBinary)
 	if err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (d *Deployment) omitAgentFile() {
 // staticAgent returns the command line of an agent that runs in any container of a platform. Its program is a file on
 // this machine.
 func (d *Deployment) staticAgent(ctx context.Context, platform clusters.Platform) ([]string, error) {
-	agent, err := build.Find(programs.Agent, d.plan.Given.AgentBinary)
+	agent, err := build.Find(programs.Agent, d.plan.AgentBinary)
 	if err == nil {
 		agent.Path, err = build.Static(ctx, agent.Path, platform)
 	}
@@ -185,7 +185,7 @@ func (d *Deployment) staticAgent(ctx context.Context, platform clusters.Platform
 // connect copies the programs to every host, starts the agents with further arguments, and connects to them.
 func (d *Deployment) connect(ctx context.Context, args ...string) error {
 	var attach func() (io.ReadWriteCloser, error)
-	if shared := sharedagent.From(ctx); shared != nil && d.Cluster.Kind() == "local" && d.plan.Given.AgentBinary == "" {
+	if shared := sharedagent.From(ctx); shared != nil && d.Cluster.Kind() == "local" && d.plan.AgentBinary == "" {
 		attach = func() (io.ReadWriteCloser, error) { return shared.Attach(args...) }
 		d.omitAgentFile()
 	}
@@ -200,7 +200,7 @@ func (d *Deployment) connect(ctx context.Context, args ...string) error {
 		Argv: func(node string) []string {
 			return slices.Concat([]string{path.Join(d.Cluster.Host(node).Dir(), programs.Agent)}, d.agentArgs, args)
 		},
-		ProbePort:   d.plan.Given.ProbePort,
+		ProbePort:   d.plan.ProbePort,
 		Port:        d.System.Ports()[0].Name, // all ports of a node have the same address
 		ClientPorts: clientPorts(d.System.Ports()),
 		// Containers remain for inspection until checker clean. SSH hosts must be free for the next run.

@@ -50,17 +50,17 @@ func (d *Deployment) clearLeftovers() {
 }
 
 func (d *Deployment) describeLeftovers() string {
-	switch d.plan.Given.Cluster {
+	switch d.plan.Cluster {
 	case "docker":
 		return fmt.Sprintf("containers and network capsize-%s: %s clean", d.record.ID, self.Command())
 	case "kubernetes":
 		return fmt.Sprintf("pods of run %s, which expire within two minutes", d.record.ID)
 	case "ssh":
 		var command strings.Builder
-		command.WriteString(self.Command() + " clean --hosts " + words.Shell(strings.Join(d.plan.Given.Hosts, ",")))
+		command.WriteString(self.Command() + " clean --hosts " + words.Shell(strings.Join(d.plan.Hosts, ",")))
 		for _, flag := range [][2]string{
-			{"ssh-key", d.plan.Given.SSHKey}, {"ssh-known-hosts", d.plan.Given.SSHKnownHosts},
-			{"ssh-config", d.plan.Given.SSHConfig},
+			{"ssh-key", d.plan.SSHKey}, {"ssh-known-hosts", d.plan.SSHKnownHosts},
+			{"ssh-config", d.plan.SSHConfig},
 		} {
 			if flag == [2]string{"ssh-config", openssh.NoConfig} {
 				command.WriteString(" --ssh-config none")
@@ -71,7 +71,7 @@ func (d *Deployment) describeLeftovers() string {
 		return fmt.Sprintf("directories of run %s on its hosts: %s", d.record.ID, command.String())
 	default:
 		return fmt.Sprintf("data of the nodes in %s: %s clean --runs %s", d.record.Dir.Cluster(),
-			self.Command(), rundir.ShellPath(d.plan.Given.Runs))
+			self.Command(), rundir.ShellPath(d.plan.Runs))
 	}
 }
 

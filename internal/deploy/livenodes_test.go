@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -195,7 +194,7 @@ func TestOnlyABrokenClusterEndsTheWaitForARestart(t *testing.T) {
 			{new(checkers.Alarm), 1, false, true}, {new(checkers.Alarm), 0, false, false}, {nil, 1, false, false},
 			{nil, 1, true, true},
 		} {
-			d := deployed(t, Plan{Given: plans.Plan{StopOnViolation: true}}, nil, nil)
+			d := deployed(t, Plan{StopOnViolation: true}, nil, nil)
 			d.record.Update(func(f *rundir.Facts) { f.Alarm = c.alarm })
 			d.exits = c.exits
 			d.unexcused.Store(c.unexcused)

@@ -20,11 +20,11 @@ var KubePrivileges = []string{"restricted", "network", "privileged"}
 func (d *Deployment) makePods(ctx context.Context, need Needs) (clusters.Cluster, error) {
 	plan := &d.plan
 	options := kubernetes.Options{
-		Client: kubectl.Client{Context: plan.Given.KubeContext, Namespace: plan.Given.KubeNamespace},
-		Run:    d.record.ID, Nodes: len(plan.Nodes), Ports: d.System.Ports(), Image: plan.Given.Image,
-		SystemImage: d.Can.Image, StorageClass: plan.Given.KubeStorageClass, Privileges: kubernetes.Network,
+		Client: kubectl.Client{Context: plan.KubeContext, Namespace: plan.KubeNamespace},
+		Run:    d.record.ID, Nodes: len(plan.Nodes), Ports: d.System.Ports(), Image: plan.Image,
+		SystemImage: d.Can.Image, StorageClass: plan.KubeStorageClass, Privileges: kubernetes.Network,
 		AgentArgs: d.agentArgs, Say: d.progress.Say, Links: !d.Can.OneAddress,
-		Lifetime: plan.End + plan.Given.Hold + time.Hour +
+		Lifetime: plan.End + plan.Hold + time.Hour +
 			time.Duration(len(plan.Nodes)+1)*(plan.ReadyLimit+plan.RecoveryLimit),
 		Agent: func(ctx context.Context, platform clusters.Platform) (string, error) {
 			argv, err := d.staticAgent(ctx, platform)
@@ -37,7 +37,7 @@ func (d *Deployment) makePods(ctx context.Context, need Needs) (clusters.Cluster
 	if need.Disks {
 		options.Privileges = kubernetes.Privileged
 	}
-	if most := slices.Index(KubePrivileges, plan.Given.KubePrivileges); most >= 0 {
+	if most := slices.Index(KubePrivileges, plan.KubePrivileges); most >= 0 {
 		options.Privileges = min(options.Privileges, kubernetes.Privileges(most))
 	}
 	if d.Can.Image != "" {

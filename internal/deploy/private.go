@@ -18,7 +18,7 @@ func (d *Deployment) makeHostsDir() (dir string, err error) {
 	if d.plan.Directory != "" {
 		return d.plan.Directory, nil
 	}
-	if !secrets.InUse() || d.plan.Given.KeepData {
+	if !secrets.InUse() || d.plan.KeepData {
 		return d.record.Dir.Cluster(), nil
 	}
 	for _, parent := range hostsParents(string(d.record.Dir)) { // the user may have no writable cache

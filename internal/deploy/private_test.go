@@ -18,7 +18,7 @@ func TestHostsWithSecretsAreOutsideTheRunDirectoryUnlessTheirDataIsKept(t *testi
 	for _, keep := range []bool{false, true} {
 		run := rundir.Directory(t.TempDir())
 		d := &Deployment{record: rundir.NewActive(run, rundir.Facts{}, t.Logf)}
-		d.plan.Given.KeepData = keep
+		d.plan.KeepData = keep
 		dir, err := d.makeHostsDir()
 		if err != nil || strings.HasPrefix(dir, string(run)) != keep {
 			t.Fatalf("keep %t: the hosts are in %s: %v", keep, dir, err)

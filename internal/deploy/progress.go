@@ -77,7 +77,7 @@ func (d *Deployment) showProgress(ctx context.Context) {
 		succeeded := d.Phases.Env.Outcomes.OK.Load()
 		observer := d.Phases.Env.Observer
 		now := Snapshot{
-			elapsed: time.Since(started), limit: d.plan.Given.TimeLimit,
+			elapsed: time.Since(started), limit: d.plan.TimeLimit,
 			faults: d.injector.Active(), leaderUnreported: observer.IsBlind(),
 		}
 		now.leader, now.term = observer.Leader()

@@ -52,7 +52,7 @@ type nodeRelease struct {
 func (d *Deployment) installReleases(ctx context.Context) error {
 	names := ReleasesIn(d.schedule)
 	if d.finalUpgrade() != nil {
-		names = []string{d.plan.Given.FinalUpgrade()}
+		names = []string{d.plan.FinalUpgrade()}
 	}
 	if len(names) == 0 {
 		return nil
@@ -101,10 +101,10 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 
 // finalUpgrade returns the hook Upgrade of the phases, or nil.
 func (d *Deployment) finalUpgrade() func(node string) {
-	if d.plan.Given.FinalUpgrade() == "" || d.schedule.Uses(plans.UpgradeFault) {
+	if d.plan.FinalUpgrade() == "" || d.schedule.Uses(plans.UpgradeFault) {
 		return nil
 	}
-	return func(node string) { d.releases.Use(node, d.plan.Given.FinalUpgrade()) }
+	return func(node string) { d.releases.Use(node, d.plan.FinalUpgrade()) }
 }
 
 // releasesDir has a directory for each release but the first, below the host's directory.

@@ -4,7 +4,7 @@ import (
 	"runtime"
 
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 )
 
 // memoryPerTest estimates the bytes that seven nodes, their agents and the history of a short test need.
@@ -12,16 +12,16 @@ const memoryPerTest = 1 << 30
 
 // checkMemoryLimit returns the value of --check-memory for a number of concurrent tests. It is at least the usual
 // limit, unless the container has little memory. In that case half of the free memory is left to the nodes.
-func checkMemoryLimit(usual rundir.Bytes, tests int) rundir.Bytes {
+func checkMemoryLimit(usual sizes.Bytes, tests int) sizes.Bytes {
 	const (
 		// limitPerTest is the part of memoryPerTest that is granted to the checks. The rest is for the nodes.
 		limitPerTest = memoryPerTest / 2
 		// minLimit keeps a nearly full container from leaving the checks too little memory to reach a verdict.
 		minLimit = 256 << 20
 	)
-	limit := max(usual, rundir.Bytes(tests)*limitPerTest)
+	limit := max(usual, sizes.Bytes(tests)*limitPerTest)
 	if free := memory.InCgroup(); free > 0 {
-		limit = min(limit, rundir.Bytes(max(minLimit, free/2)))
+		limit = min(limit, sizes.Bytes(max(minLimit, free/2)))
 	}
 	return limit
 }

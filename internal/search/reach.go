@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -25,7 +26,7 @@ type reach struct {
 	// settings has keys of the form NAME=VALUE.
 	settings map[string]*attempts
 	// valueSize and groups are the largest values with which a test was decided.
-	valueSize rundir.Bytes
+	valueSize sizes.Bytes
 	groups    int
 	// starts says whether a cluster with some values has started without faults.
 	starts map[startValues]bool
@@ -141,14 +142,14 @@ const valueSizeDivisor = 4
 
 // narrowValueSize lowers the size of values for later tests, after an undecided test that had larger ones than any
 // decided test. The limit is not lowered below the largest size that has worked. It reports whether size was to blame.
-func (l *ledger) narrowValueSize(size rundir.Bytes) bool {
+func (l *ledger) narrowValueSize(size sizes.Bytes) bool {
 	if size <= l.reach.valueSize || l.subject.Set[plankey.ValueSize] {
 		return false
 	}
 	limit := max(size/valueSizeDivisor, l.reach.valueSize)
 	l.subject.System.MaxValueSize = min(l.subject.System.MaxValueSize, int64(limit))
 	l.tally.LeaveOut(fmt.Sprintf("values above %s, after a test with %s was not decided",
-		rundir.Bytes(l.subject.System.MaxValueSize), size))
+		sizes.Bytes(l.subject.System.MaxValueSize), size))
 	return true
 }
 
@@ -186,7 +187,7 @@ func (l *ledger) nameUndecidedValues() {
 
 // leaveOutPreload names a preload that the system has not accepted as left out, unless the user has asked for it. It
 // reports whether it has done so. It lowers no limit, because package drawn chooses the amounts of later tests.
-func (l *ledger) leaveOutPreload(amount rundir.Bytes) bool {
+func (l *ledger) leaveOutPreload(amount sizes.Bytes) bool {
 	if l.subject.Set[plankey.Preload] {
 		return false
 	}

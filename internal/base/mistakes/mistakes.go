@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 var (
@@ -125,20 +127,10 @@ func describeType(goType string, types map[string]reflect.Type) string {
 	return "a text"
 }
 
-// keys returns the keys of a YAML file that is decoded into a type.
+// keys returns the sorted keys of a YAML file that is decoded into a type.
 func keys(t reflect.Type) []string {
-	var found []string
-	for field := range t.Fields() {
-		name, options, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-		switch {
-		case options == "inline":
-			found = append(found, keys(field.Type)...)
-		case name != "" && name != "-":
-			found = append(found, name)
-		}
-	}
-	slices.Sort(found)
-	return found
+	fields := maps.Collect(yamlfile.Fields(t))
+	return slices.Sorted(maps.Keys(fields))
 }
 
 // Suggest returns the known name that was probably meant, or all of them if none is close.

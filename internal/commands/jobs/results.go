@@ -23,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -146,7 +145,7 @@ func (r *Results) relocate(dir harness.Directory) (*reports.Run, error) {
 }
 
 func (r *Results) relocatePlan(dir harness.Directory) error {
-	plan, err := plans.Load(dir.Plan())
+	plan, err := rundir.LoadPlan(dir.Plan())
 	if err != nil {
 		return err
 	}

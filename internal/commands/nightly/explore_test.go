@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/reports"
@@ -258,7 +257,7 @@ func TestJoinedFailuresKeepTheMostFrequentTestAndTheWorstSymptom(t *testing.T) {
 			}
 			night, dir := b.night("1 failure: 1 new.")
 			f := night.Tests[0].Failures[0]
-			bisected, err := plans.Load(b.bisections[0].Run.Plan())
+			bisected, err := rundir.LoadPlan(b.bisections[0].Run.Plan())
 			if f.Title != "A lost-write" || f.Failed != 12 || err != nil || b.kindBySeed[bisected.Seed] != frequent {
 				b.t.Errorf("the failure is %+v, and %s was bisected (%v)", f, b.kindBySeed[bisected.Seed], err)
 			}

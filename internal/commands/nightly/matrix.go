@@ -253,10 +253,9 @@ func (m *Matrix) checkKeys(of string, node *yaml.Node, kind reflect.Type) error 
 	}
 	fields := make(map[string]reflect.Type)
 	var names []string
-	for field := range kind.Fields() {
-		if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" && name != "-" {
-			fields[name], names = field.Type, append(names, name)
-		}
+	for name, field := range yamlfile.Fields(kind) {
+		fields[name] = field.Type
+		names = append(names, name)
 	}
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		key := node.Content[i]

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -147,7 +146,7 @@ func (o *oracle) search(_ context.Context, _ string, order searchOrder) (*result
 }
 
 func (o *oracle) bisect(ctx context.Context, _ call, options bisect.Options) (*bisect.Result, error) {
-	plan, err := plans.Load(options.Run.Plan())
+	plan, err := rundir.LoadPlan(options.Run.Plan())
 	o.must(err)
 	variant := func(commit string) *recurrence.Identity { return o.variant(plan.Seed, slices.Index(o.commits, commit)) }
 	model := bisect.Model{Repository: o.dir, Shown: o.shownIn[string(options.Run)], Variant: variant}

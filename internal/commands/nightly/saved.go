@@ -90,7 +90,7 @@ func loadRun(dir harness.Directory) *results.NightRun {
 
 // saveTest returns the test of a run.
 func saveTest(dir harness.Directory) (results.SavedTest, error) {
-	plan, planErr := plans.Load(dir.Plan())
+	plan, planErr := rundir.LoadPlan(dir.Plan())
 	outcome, outcomeErr := trial.LoadOutcome(dir)
 	if err := errors.Join(planErr, outcomeErr); err != nil {
 		return results.SavedTest{}, err

@@ -22,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/reports"
@@ -184,7 +183,7 @@ func (b *buggy) answerBisection(o bisect.Options) (*bisect.Result, error) {
 			Variants: map[string]results.VariantCounts{b.newestSuspect: {Failed: 1, Passed: 50}},
 		}, nil
 	}
-	plan, err := plans.Load(o.Run.Plan())
+	plan, err := rundir.LoadPlan(o.Run.Plan())
 	commit := bisect.Commit{Hash: b.bugs[b.kindBySeed[plan.Seed]], Subject: "change"}
 	if !strings.Contains(b.git("rev-list", o.Good+".."+o.Bad), commit.Hash) {
 		return &bisect.Result{Outcome: bisect.Older, Evidence: "the good commit fails too"}, err

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -29,7 +28,7 @@ func Save(run harness.Directory, dir string) (variables []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	plan, err := plans.Load(run.Plan())
+	plan, err := rundir.LoadPlan(run.Plan())
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // here stands for the directory of a saved test in the values of its plan.
@@ -62,7 +62,7 @@ func loadPlan(dir string) (harness.Plan, error) {
 	if err != nil {
 		return harness.Plan{}, err
 	}
-	plan, err := plans.Load(harness.Directory(dir).Plan())
+	plan, err := rundir.LoadPlan(harness.Directory(dir).Plan())
 	if err != nil {
 		return plan, err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/live"
 	"github.com/capsize-raft/capsize/internal/reports/site"
@@ -71,7 +70,7 @@ func (w *watched) of(run site.Run, dir harness.Directory, m *mask.Mask) *watch {
 		return nil
 	}
 	one := &watch{dir: dir, mask: m, viewed: time.Now(), state: site.Progress{Run: run}}
-	if plan, err := plans.Load(dir.Plan()); err == nil {
+	if plan, err := rundir.LoadPlan(dir.Plan()); err == nil {
 		one.state.Limit = plan.TimeLimit
 	}
 	for began := time.Now(); time.Since(began) < 6*readTime; { // so that the first page is not empty

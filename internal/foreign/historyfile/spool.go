@@ -12,7 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 )
 
 // spool keeps the events of a history: in memory while they are few, and then in a temporary file, which is much
@@ -206,7 +206,7 @@ func (l *memoryLimit) allows(bytes uint64) error {
 		return nil
 	}
 	return &Refusal{Reason: fmt.Sprintf("the history needs more than %s of memory, which is the limit; raise it with "+
-		"--check-memory", rundir.Bytes(l.bytes))}
+		"--check-memory", sizes.Bytes(l.bytes))}
 }
 
 // heap returns the size of the heap's objects in bytes, garbage included.

@@ -2,8 +2,8 @@
 // table, which gives its help text, its group and the kinds of test to which it applies. Code refers to a key by its
 // variable, so a misspelt key does not compile. A [Set] records which keys the user has set.
 //
-// To add a key, give plans.Plan a field with its default and its validation, and add a row here. Unless any value is
-// valid, the flag also needs a row in cli/everyflag_test.go.
+// To add a key, give a group of plans.Plan a field, and add a row here. Unless any value is valid, package harness must
+// validate it, and the flag needs a row in cli/everyflag_test.go.
 package plankey
 
 import (
@@ -11,9 +11,9 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
 // Key describes one setting of a plan. Keys are compared by pointer, and must not be modified.
@@ -79,13 +79,13 @@ func Named(name string) *Key {
 	return All[i]
 }
 
-// Values returns each key with its field in a harness.Plan, in the order of the fields. The argument is a pointer to
-// the plan, so that the fields can be set.
+// Values returns each key with its field in a plans.Plan, in the order of the fields. The argument is a pointer to the
+// plan, so that the fields can be set.
 func Values(plan any) iter.Seq2[*Key, reflect.Value] {
 	return func(yield func(*Key, reflect.Value) bool) {
-		for field, value := range reflect.ValueOf(plan).Elem().Fields() {
-			name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
-			if field.IsExported() && !yield(Named(name), value) {
+		value := reflect.ValueOf(plan).Elem()
+		for name, field := range yamlfile.Fields(value.Type()) {
+			if !yield(Named(name), value.FieldByIndex(field.Index)) {
 				return
 			}
 		}

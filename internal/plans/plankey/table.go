@@ -1,6 +1,6 @@
 package plankey
 
-// This table defines the keys in the order in which the help shows them. Each key has a field in harness.Plan.
+// This table defines the keys in the order in which the help shows them. Each key has a field in plans.Plan.
 var (
 	TimeLimit = add("time-limit", RunGroup, InProgram|ExcludesScripts|Searched,
 		"how long the clients run")

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
+	"github.com/capsize-raft/capsize/internal/plans"
 )
 
 // Digest is the summary of a run in a few hundred bytes, for lists of runs, trends and comparisons. It is in each run
@@ -34,6 +36,14 @@ type Digest struct {
 	// Damaged: digest.json is incomplete, as after a full disk. The fields are from the run's other files.
 	Damaged bool `json:"-"`
 	Measures
+}
+
+// DigestOf returns the part of a run's digest that its plan determines. system is the title of the system.
+func DigestOf(p *plans.Plan, system string) Digest {
+	return Digest{
+		Name: p.Name, System: system, Release: workcopy.Label(p.SystemVersion), Cluster: p.Cluster,
+		Workload: p.Workload, Nemesis: p.Nemesis, Seed: p.Seed,
+	}
 }
 
 // Finding returns the line for a list of runs: the title of a violation, or else why the run has its verdict.

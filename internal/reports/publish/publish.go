@@ -13,7 +13,9 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -106,12 +108,13 @@ func writePictures(dir rundir.Directory, report *reports.Run) error {
 	return nil
 }
 
-// PlanFields returns the YAML keys and the values of a struct, in order, as reports show a plan.
-func PlanFields(plan any) []reports.Field {
+// PlanFields returns the keys and the values of a plan, in order, as reports show them.
+func PlanFields(plan plans.Plan) []reports.Field {
 	var fields []reports.Field
-	for field, value := range reflect.ValueOf(plan).Fields() {
-		key, optional := strings.CutSuffix(field.Tag.Get("yaml"), ",omitempty")
-		if !field.IsExported() || (optional || value.Kind() == reflect.Pointer) && value.IsZero() {
+	for key, field := range yamlfile.Fields(reflect.TypeOf(plan)) {
+		value := reflect.ValueOf(plan).FieldByIndex(field.Index)
+		isOptional := strings.HasSuffix(field.Tag.Get("yaml"), ",omitempty") || value.Kind() == reflect.Pointer
+		if isOptional && value.IsZero() {
 			continue
 		}
 		text := fmt.Sprint(reflect.Indirect(value).Interface())

@@ -74,7 +74,7 @@ type Check func(context.Context, *Session) bool
 // back.
 func Run(ctx context.Context, m *members.Check, faults []string, checks ...Check) bool {
 	s := &Session{
-		Env: m.Env, Members: m, Faults: faults, Random: rand.New(rand.NewPCG(m.ProbeSeed, 0x70726f6265)),
+		Env: m.Env, Members: m, Faults: faults, Random: rand.New(rand.NewPCG(m.Seed, 0x70726f6265)),
 		stalls: clock.StallMeter{Clock: m.Clock}, absent: make(map[string]Absence), hasLed: make(map[string]bool),
 		failedTransfers: make(map[string]bool),
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -147,17 +148,17 @@ func (c conduct) judge(t *testing.T, seed uint64) (j *rundir.Judgement, err erro
 	var fake *probetest.Cluster
 	synctest.Test(t, func(t *testing.T) {
 		s := &store{conduct: c, began: time.Now(), values: make(map[string]histories.Value)}
-		pace := load.Pace{Seed: seed, Rate: 60, TimeLimit: 9 * time.Second}
+		pace := &plans.Plan{Seed: seed, Rate: 60, TimeLimit: 9 * time.Second}
 		fake = probetest.New()
 		s.Cluster = fake.Cluster
 		config := blindConfig(fake)
 		config.System = probe.System{
 			Adapter: simulated.Adapter(func(node string) systems.KV { return storeClient{store: s, node: node} }),
-			Can:     systems.Capabilities{Membership: s}, Generator: pace.Of(workload.NewGenerator(seed, 3)),
+			Can:     systems.Capabilities{Membership: s}, Generator: load.Paced(pace, workload.NewGenerator(seed, 3)),
 			Workload: workload,
 		}
-		config.Clients = 3
-		config.End = pace.End()
+		config.Concurrency = 3
+		config.End = pace.LatestEnd()
 		r := New(config, s)
 		if err = r.Starter.Start(t.Context(), fake); err != nil {
 			return

@@ -51,9 +51,9 @@ func (l lossTrial) run(t *testing.T, loses bool) (result string, events []histor
 		config.Adapter = simulated.Adapter(store.open)
 		config.Disturbed = false
 		// The loss of a change that is concurrent with another one may be linearizable, so only one client writes.
-		config.Clients = 1
+		config.Concurrency = 1
 		if l.workload == "watch" {
-			config.Clients = 2
+			config.Concurrency = 2
 		}
 		config.End = l.lasts
 		config.Consistency = l.model
@@ -61,7 +61,7 @@ func (l lossTrial) run(t *testing.T, loses bool) (result string, events []histor
 			config.Convergence = consistency.Convergence
 		}
 		config.Workload = workload
-		config.Generator = workload.NewGenerator(l.seed, config.Clients)
+		config.Generator = workload.NewGenerator(l.seed, config.Concurrency)
 		if loses {
 			random := rand.New(rand.NewPCG(l.seed, 0))
 			at := l.lasts/4 + time.Duration(random.Int64N(int64(l.lasts)*3/4))

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -50,7 +51,7 @@ func TestNoCheckRepairsWhatALaterOneLooksFor(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.UseRegisters(20)
 		c.Env.End = 5 * time.Second
-		c.Env.Generator = load.Pace{Rate: 20}.Of(c.Env.Generator)
+		c.Env.Generator = load.Paced(&plans.Plan{Rate: 20}, c.Env.Generator)
 		c.Env.ProbeEachNode = true
 		if err := New(c.Env.Config, faultless{c}).Test(ctx); err != nil {
 			t.Error(err)
@@ -101,7 +102,7 @@ func TestTheCauseOfAKnownBugDoesNotHideALostWrite(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.UseRegisters(100)
 		c.Env.End = time.Minute
-		c.Env.Generator = load.Pace{Rate: 20}.Of(c.Env.Generator)
+		c.Env.Generator = load.Paced(&plans.Plan{Rate: 20}, c.Env.Generator)
 		c.Env.Known = known.List{{Kind: known.Outage, Cause: "bug"}}
 		r := New(blindConfig(c), faultless{c})
 		time.AfterFunc(causeAt, func() { r.Logged("n3", "[capsize: the cause of the open bug bug ends the test]", false, 0) })

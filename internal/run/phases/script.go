@@ -74,7 +74,7 @@ func (s scriptedReads) Final() []workloads.Op { return s.player.Clients.FinalRea
 func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) moves.Cluster {
 	env := r.Env
 	c := moves.Cluster{
-		Nodes: env.Nodes, Clock: env.Clock, Seed: env.ProbeSeed, Callers: callers, Perform: r.cluster.Perform,
+		Nodes: env.Nodes, Clock: env.Clock, Seed: env.Seed, Callers: callers, Perform: r.cluster.Perform,
 		Marks:    marks.In(env.Workload.Name(), env.Can.Queues),
 		Election: script.Election, OpTimeout: env.OpTimeout, Patience: env.DemandLimit(), TimeLimit: env.End,
 		Resets: script.Resets, Options: script.May, StatusAdvice: env.Can.StatusAdvice, NeverLead: env.Traits.NeverLead,

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nemesis/maintenance"
 	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
@@ -33,20 +34,24 @@ type Config struct {
 	Interruption *Interruption
 }
 
-// Plan holds the settings of a run. It is plain data, so that it can be sent to another process.
+// Plan holds the options of a run, and what follows from them and from its system. It is plain data, so that it can be
+// sent to another process.
+//
+// The fields Nodes, Preload and Known and those of the promises hide the options with the same names, of which they are
+// the resolved form. ExtraClients is true only if the workload can have such clients. ReadyLimit also applies to the
+// first write to a Raft group, and RecoveryLimit to a node whose final reads make no progress.
 type Plan struct {
+	plans.Plan
 	rundir.Promises
+	Nodes   []string
+	Preload Preload
+	// Known lists the findings that do not count as violations. A process that exits with one is started again.
+	Known known.List
+
 	Traits traits.Declared
 	// OwnNodes is true if the nodes are Capsize's own, so that the meaning of their indexes is known.
 	OwnNodes bool
-	// IgnoreIndexes removes the last index and the commit index from every status.
-	IgnoreIndexes bool
 
-	Nodes   []string
-	Clients int
-	// ExtraClients adds the clients of [load.ExtraClients], which need a register workload.
-	ExtraClients bool
-	Preload      Preload
 	// End is the time of the history at which the clients stop.
 	End time.Duration
 	// Extension is how long the clients may continue after End while no update has succeeded since the latest fault.
@@ -54,15 +59,9 @@ type Plan struct {
 	// Disturbed is true if the run has faults, so that the cluster must show afterwards that it accepts writes.
 	Disturbed bool
 
-	OpTimeout time.Duration
 	// MinFinalTimeout replaces OpTimeout for the final reads if it is longer.
 	MinFinalTimeout time.Duration
 	Backoff         clientloop.Backoff
-	// ReadyLimit is how long a started node may take to serve, and a Raft group to accept its first write.
-	ReadyLimit time.Duration
-	// RecoveryLimit is how long a node may make no progress with its final reads, and how long the states may take to
-	// agree.
-	RecoveryLimit time.Duration
 	// Convergence is the time after which the final reads are repeated. If it is 0, they are not repeated.
 	Convergence time.Duration
 	// AnswerTimeout is the first timeout of a request that a check sends. It doubles whenever it expires. The default is
@@ -73,25 +72,12 @@ type Plan struct {
 	// GroupWriters is the number of Raft groups that are asked at the same time. The default is 16.
 	GroupWriters int
 
-	// ProbeEachNode repeats the write after healing while each node in turn leads or is stopped.
-	ProbeEachNode bool
-	// ProbeFaults are the faults with which the healed cluster is searched for latent damage. See [faultspec.ProbeFaults].
-	ProbeFaults []string
-	// ProbeSeed determines all random choices of the checks.
-	ProbeSeed uint64
 	// Failovers are the faults across which the answers of an application are compared.
 	Failovers []string
 	// Questions makes the run a control. It then answers the questions of these observations instead of testing.
 	Questions []aside.Observation
 	// MembersMayDiffer is true if the nemesis changes the members without telling the check of the members.
 	MembersMayDiffer bool
-
-	// NodeEnv is added to the environment of every process. Each entry has the form NAME=VALUE.
-	NodeEnv []string
-	// LogPattern matches log lines that are violations, unless LogIgnore matches them too.
-	LogPattern, LogIgnore string
-	// Known lists the findings that do not count as violations. A process that exits with one is started again.
-	Known known.List
 }
 
 // Preload describes the data that is written before a test begins.

@@ -305,7 +305,7 @@ const readsPerClient = 256
 // ClientsFor returns how many clients each of some nodes gets for a number of reads. Together they are about as many as
 // the workload has, so that the reads keep up with what that has written, and do not overload the system.
 func (e *Env) ClientsFor(reads, nodes int) int {
-	return max(1, min(reads/readsPerClient, (e.Clients+nodes-1)/nodes))
+	return max(1, min(reads/readsPerClient, (e.Concurrency+nodes-1)/nodes))
 }
 
 // Retry calls try until it succeeds or pause reports false. A try that the end of ctx has cut short explains nothing,

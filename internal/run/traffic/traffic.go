@@ -48,7 +48,7 @@ type Clients struct {
 // the given time of the history.
 func (c *Clients) NewLoop(begin time.Duration) *clientloop.Loop {
 	return &clientloop.Loop{
-		Generator: c.Generator, Nodes: c.Nodes, Threads: c.Clients, Open: c.opener(),
+		Generator: c.Generator, Nodes: c.Nodes, Threads: c.Concurrency, Open: c.opener(),
 		Clock: c.Clock, Origin: c.Clock.Now() - c.History.Elapsed() + begin,
 		Record: c.recordOperation, GroupOf: c.Groups.Of,
 		OpTimeout: c.OpTimeout, MinFinalTimeout: c.MinFinalTimeout, Backoff: c.Backoff, Completed: c.completed,
@@ -60,7 +60,7 @@ func (c *Clients) NewLoop(begin time.Duration) *clientloop.Loop {
 func (c *Clients) Run(ctx, working context.Context) error {
 	if c.ExtraClients {
 		extra := load.ExtraClients{
-			Nodes: c.Nodes, Clients: c.Clients, OpTimeout: c.OpTimeout, Crashes: c.Observer.Crashes.Load, Leader: c.Leader,
+			Nodes: c.Nodes, Clients: c.Concurrency, OpTimeout: c.OpTimeout, Crashes: c.Observer.Crashes.Load, Leader: c.Leader,
 		}
 		c.Loop.Threads = extra.Threads()
 		c.Loop.Generator = extra.Beside(c.Loop.Generator)

@@ -185,7 +185,7 @@ func (s *search) unchanged(dir rundir.Directory) (*Result, error) {
 
 // open reads what a run directory says about its test.
 func open(dir rundir.Directory, options Options, progress io.Writer) (*search, minimize.Case, error) {
-	plan, err := plans.Load(dir.Plan())
+	plan, err := rundir.LoadPlan(dir.Plan())
 	if err != nil {
 		return nil, minimize.Case{}, err
 	}

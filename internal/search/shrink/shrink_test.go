@@ -212,7 +212,7 @@ func TestATestThatFailsOnlyInAnotherWayIsLeftAsItIs(t *testing.T) {
 	if err := rundir.SaveJudgement(dir, first); err != nil {
 		t.Fatal(err)
 	}
-	plan, err := plans.Load(dir.Plan())
+	plan, err := rundir.LoadPlan(dir.Plan())
 	if err != nil {
 		t.Fatal(err)
 	}

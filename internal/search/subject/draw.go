@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -68,7 +68,7 @@ func (s *Subject) Draw(
 		key.take()
 	}
 	p.Seed = seed
-	p.ValueSize = rundir.Bytes(valueSize)
+	p.ValueSize = sizes.Bytes(valueSize)
 	s.takeRegisterOptions(&p, t, set)
 	p.Settings = slices.Concat(p.Settings, t.Settings, system.DrawHabits(seed))
 	if !set[plankey.ProbeEachNode] {

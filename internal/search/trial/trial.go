@@ -55,7 +55,7 @@ const (
 // LoadTest returns the test that is saved in a run directory. Its plan refers to the copies of the system file and the
 // schedule in that directory.
 func LoadTest(dir rundir.Directory) (t Test, err error) {
-	t.Plan, err = plans.OfRun(dir)
+	t.Plan, err = rundir.PlanOf(dir)
 	if err != nil {
 		return t, err
 	}

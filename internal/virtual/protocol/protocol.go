@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/workloads/load"
@@ -21,27 +22,33 @@ const DebuggedArgument = "debugged"
 
 // Job is one run. Its times are virtual, and its paths are absolute.
 type Job struct {
+	// The SystemFile of the plan is empty if the simulator was built with an adapter.
 	probe.Plan
-	System string // the system file; empty if the simulator was built with an adapter
-	Setup  systems.Setup
+	// Faults has no random steps.
+	Faults schedule.Schedule
+	// WorkloadOptions lacks the placement, which has a function of the adapter.
+	WorkloadOptions load.Options
+	// Start is the beginning of virtual time, or zero for that of a bubble.
+	Start time.Time
+
 	// SecretFiles has the secrets that the checker has read from files, because a pipe can be read only once.
 	SecretFiles map[string]string
 	// AdoptedSecrets has those that were given in clear text, because the simulator may have started before.
 	AdoptedSecrets []string
-	Schedule       schedule.Schedule // without random steps
-	LinkDelay      time.Duration
-	StrictNames    bool
-	Start          time.Time // of virtual time; zero: that of a bubble
-	// LibrarySnapshots is the number of entries after which the Raft library takes a snapshot; 0: as the program says.
-	LibrarySnapshots int
 
-	Workload string
-	Load     load.Options // without the placement, which has a function of the adapter
-	Pace     load.Pace    // with the seed of the run
+	// History is the file that gets the history.
+	History string
+	// NodeDir has the directory that gets the log and the trace of each node.
+	NodeDir map[string]string
+	// Scratch is an empty directory for the files of the nodes.
+	Scratch string
+}
 
-	History string            // the file that gets the history
-	NodeDir map[string]string // by node: the directory that gets its log and its trace
-	Scratch string            // an empty directory for the files of the nodes
+// SetupOf returns what an adapter learns about a plan.
+func SetupOf(p *plans.Plan) systems.Setup {
+	return systems.Setup{
+		Version: p.SystemVersion, Settings: p.Settings, Arguments: p.NodeArgs, Groups: p.Groups, Seed: p.Seed,
+	}
 }
 
 // Result is what a job reports besides its files.

@@ -14,7 +14,7 @@ import (
 
 // startCluster runs the phase of the start, with a nemesis if the schedule has steps for it.
 func (t *test) startCluster(ctx context.Context) error {
-	if !t.Schedule.DisturbsStart() {
+	if !t.Faults.DisturbsStart() {
 		return t.phases.Starter.Start(ctx, t)
 	}
 	if err := t.nemesis.Begin(ctx); err != nil {
@@ -23,15 +23,15 @@ func (t *test) startCluster(ctx context.Context) error {
 	cluster := t.forFaults()
 	cluster.Wall = nil    // it needs a process
 	cluster.Storage = nil // a node may have stored nothing yet
-	return t.phases.FirstStart.Start(ctx, t, t.Schedule.Steps, startNemesis{
-		t: t, faults: faults.New(t.Schedule.Only(schedule.StartSteps), cluster, t.recordFault),
+	return t.phases.FirstStart.Start(ctx, t, t.Faults.Steps, startNemesis{
+		t: t, faults: faults.New(t.Faults.Only(schedule.StartSteps), cluster, t.recordFault),
 		started: make(chan schedule.Event, len(t.Nodes)),
 	})
 }
 
 // laterSteps returns the schedule for the nemesis of the clients' time, whose times are those of the history.
 func (t *test) laterSteps() schedule.Schedule {
-	later := t.Schedule.Only(schedule.LaterSteps)
+	later := t.Faults.Only(schedule.LaterSteps)
 	if !later.DisturbsStart() {
 		return later
 	}

@@ -44,7 +44,7 @@ func (t *test) forFaults() faults.Cluster {
 		Damage:    t.processes.damage,
 		HideNames: t.network.HideNames, StopsWithin: t.hosts.nodes[t.Nodes[0]].process.Stop.Within,
 		DumpIfAsked: func(node string) bool { return t.hosts.nodes[node].dumpIfAsked() },
-		WriteSize:   phases.WriteSize(t.Clients, t.Load.ValueSize), Stop: t.stop, Hold: t.hold,
+		WriteSize:   phases.WriteSize(t.Concurrency, int64(t.ValueSize)), Stop: t.stop, Hold: t.hold,
 		Readdress: t.network.Readdress, DiskErrorsNeedRestart: t.Traits.DiskErrorsNeedRestart,
 	}
 	if t.described.Data != "" {

@@ -159,13 +159,13 @@ func copyFile(from, to string, mode os.FileMode) error {
 
 // addNode creates a host and its log.
 func (t *test) addNode(name, data string) error {
-	seed := t.Pace.Seed<<8 + uint64(len(t.hosts.nodes))
+	seed := t.Seed<<8 + uint64(len(t.hosts.nodes))
 	host, err := t.network.NewHost(name, filepath.Join(t.Scratch, name), data, seed)
 	if err != nil {
 		return err
 	}
 	host.SetStrictNames(t.StrictNames)
-	if t.Schedule.Script != nil {
+	if t.Faults.Script != nil {
 		host.ExpectKeys()
 	}
 	n := &node{name: name, host: host, results: t.NodeDir[name]}
@@ -195,7 +195,7 @@ func (t *test) start(name string, process clusters.Process) {
 	n := t.hosts.nodes[name]
 	n.keyFiles = phases.FilesWithKeys(n, process, &t.system.Can)
 	n.process = process
-	process = launch.Prepare(&t.Plan, process, &t.system.Can, t.Schedule.Steps)
+	process = launch.Prepare(&t.Plan, process, &t.system.Can, t.Faults.Steps)
 	process.Generation = t.phases.Env.Generation.Load()
 	n.cancelRestart()
 	if err := n.beginLog(process); err != nil {

@@ -61,7 +61,7 @@ func (t *test) procedures() faults.Procedures {
 // spawner returns a function that starts goroutines in the process of the caller. Every test has one, because its own
 // goroutine changes the order of the others, which must not depend on the later steps.
 func (t *test) spawner() func(func()) {
-	work := make(chan func(), len(t.Schedule.PossibleSteps())+1) // a step runs one function at a time
+	work := make(chan func(), len(t.Faults.PossibleSteps())+1) // a step runs one function at a time
 	go func() {
 		for {
 			select {

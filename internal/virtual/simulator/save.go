@@ -95,7 +95,7 @@ func (t *test) saveArtifacts(n *node) error {
 }
 
 func (t *test) writeHistory(file io.Writer) error {
-	header := histories.Header{Run: fmt.Sprintf("simulation-%d", t.Pace.Seed)} // so that the whole file repeats
+	header := histories.Header{Run: fmt.Sprintf("simulation-%d", t.Seed)} // so that the whole file repeats
 	if origin, begun := t.history.Origin(); begun {
 		header.Started = t.origin.Add(origin)
 	}

@@ -97,9 +97,9 @@ func (p *process) perform(t *test) error {
 	if err := t.prepare(); err != nil {
 		return err
 	}
-	allowDelays(t.Schedule.PossibleSteps())
+	allowDelays(t.Faults.PossibleSteps())
 	var incomplete error
-	hooks.Seed(t.Pace.Seed)
+	hooks.Seed(t.Seed)
 	stop := p.watch(t)
 	hooks.Run(func() {
 		if t.Start.After(time.Now()) {

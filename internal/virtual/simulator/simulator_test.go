@@ -48,8 +48,8 @@ func prepared(t *testing.T) *test {
 	}
 	nodes := []string{"n1", "n2"}
 	job := protocol.Job{
-		Nodes: nodes, Clients: 1, System: filepath.Join(dir, "system.yaml"),
-		Workload: "register", Load: load.Options{Nodes: nodes}, Pace: load.Pace{Seed: 7},
+		Nodes: nodes, Concurrency: 1, SystemFile: filepath.Join(dir, "system.yaml"),
+		Workload: "register", WorkloadOptions: load.Options{Nodes: nodes}, Seed: 7,
 		History: filepath.Join(dir, "history.jsonl"), Scratch: t.TempDir(),
 		NodeDir: map[string]string{"n1": filepath.Join(dir, "n1"), "n2": filepath.Join(dir, "n2")},
 	}

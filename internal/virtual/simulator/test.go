@@ -81,8 +81,8 @@ func (t *test) prepare() error {
 	if err := t.loadSystem(); err != nil {
 		return err
 	}
-	t.links = network.New(t.Pace.Seed)
-	if t.Schedule.Script != nil { // its moves must fit between the messages of an election
+	t.links = network.New(t.Seed)
+	if t.Faults.Script != nil { // its moves must fit between the messages of an election
 		t.links.ResumePromptly()
 	}
 	t.network = kernel.NewNetwork(t.links, append(slices.Clip(t.Nodes), clusters.Client))
@@ -99,7 +99,7 @@ func (t *test) prepare() error {
 		mayRejoin := about.Effect.Rejoins || about.ChangesMembers() // a script may add a node in order to promote it
 		return faults.NeedsData(step.Fault, step.Params) || mayRejoin || step.IsEmergency()
 	}
-	if slices.ContainsFunc(t.Schedule.PossibleSteps(), needsData) {
+	if slices.ContainsFunc(t.Faults.PossibleSteps(), needsData) {
 		data = cmp.Or(t.described.Data, ".")
 	}
 	for _, name := range t.Nodes {
@@ -122,14 +122,14 @@ func (t *test) loadSystem() (err error) {
 	}
 	t.inherited = mask.Inheritable()
 	groups := t.described.Groups
-	t.Load.Placement = load.NewPlacement(groups, t.Pace.Seed, t.Workload, t.Load.Keys)
-	workload, err := load.Workloads[t.Workload](t.Load)
+	t.WorkloadOptions.Placement = load.NewPlacement(groups, t.Seed, t.Workload, t.Keys)
+	workload, err := load.Workloads[t.Workload](t.WorkloadOptions)
 	if err != nil {
 		return err
 	}
 	t.system = probe.System{
-		Adapter: t.described.Adapter, Can: t.described.Can, Groups: probe.GroupsOf(groups, t.Load.Placement),
-		Workload: workload, Generator: t.Pace.Of(workload.NewGenerator(t.Pace.Seed, t.Clients)),
+		Adapter: t.described.Adapter, Can: t.described.Can, Groups: probe.GroupsOf(groups, t.WorkloadOptions.Placement),
+		Workload: workload, Generator: load.Paced(&t.Plan.Plan, workload.NewGenerator(t.Seed, t.Concurrency)),
 	}
 	return nil
 }
@@ -140,15 +140,15 @@ func (t *test) resolveSecrets() error {
 	secrets.UseFiles(t.SecretFiles)
 	secrets.UseAdopted(t.AdoptedSecrets)
 	mask.LearnEnvironment()
-	return secrets.Resolve("", []any{t.NodeEnv, t.Setup, t.LogPattern, t.LogIgnore, t.Known})
+	return secrets.Resolve("", []any{t.SystemOptions, t.LogPattern, t.LogIgnore, t.Known})
 }
 
 // describe returns the system of the job's file, or else that of the linked adapter.
 func (t *test) describe() (*protocol.System, error) {
-	if t.System == "" {
-		return protocol.NewSystem(linkedAdapter, t.Setup, t.Nodes)
+	if t.SystemFile == "" {
+		return protocol.NewSystem(linkedAdapter, protocol.SetupOf(&t.Plan.Plan), t.Nodes)
 	}
-	spec, err := command.Load(t.System)
+	spec, err := command.Load(t.SystemFile)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (t *test) describe() (*protocol.System, error) {
 		return nil, err
 	}
 	secrets.Preserve(secrets.ReaderOf(spec.Expected))
-	if err := spec.SetTested(t.Setup.Settings); err != nil {
+	if err := spec.SetTested(t.Settings); err != nil {
 		return nil, err
 	}
 	return protocol.NewSystemOfFile(context.Background(), spec, t.Nodes)
@@ -169,7 +169,7 @@ func (t *test) run() error {
 	t.observeLibraries()
 	t.observeMessages()
 	t.machines = machines.Begin(uint64(t.LibrarySnapshots), t.history.HasBegun)
-	host, err := t.network.NewHost(clusters.Client, filepath.Join(t.Scratch, clusters.Client), "", t.Pace.Seed)
+	host, err := t.network.NewHost(clusters.Client, filepath.Join(t.Scratch, clusters.Client), "", t.Seed)
 	if err != nil {
 		return err
 	}
@@ -304,7 +304,7 @@ func (t *test) exited(n *node, code int, refused string) {
 		if !t.phases.Starter.EarlyExits.Add(exit.String(), cause) {
 			return
 		}
-		if _, crash := crashes.Reason(exit.Tail); crash && refused == "" && t.System != "" && t.system.Can.Ready == nil {
+		if _, crash := crashes.Reason(exit.Tail); crash && refused == "" && t.SystemFile != "" && t.system.Can.Ready == nil {
 			t.note("%s", launch.ReadyAdvice)
 		}
 		status := exit.String()

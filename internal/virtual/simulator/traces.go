@@ -13,7 +13,7 @@ import (
 // followTrace returns a function that passes the events which a process writes to its trace on to the nemesis. It
 // returns nil unless a step waits for such an event.
 func (t *test) followTrace(node string) func(written []byte) {
-	if t.Schedule.NeedingTrace() == 0 {
+	if t.Faults.NeedingTrace() == 0 {
 		return nil
 	}
 	var mu sync.Mutex

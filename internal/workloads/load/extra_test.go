@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
@@ -112,9 +113,9 @@ func (s *toy) test(t *testing.T, seed uint64, extra bool) (events []histories.Ev
 		s.values = make(map[string]histories.Value)
 		s.old = make(map[string]histories.Value)
 		var recording sync.Mutex
-		pace := Pace{Seed: seed, Rate: 200, TimeLimit: 4 * time.Second}
+		pace := &plans.Plan{Seed: seed, Rate: 200, TimeLimit: 4 * time.Second}
 		loop := &clientloop.Loop{
-			Generator: pace.Of(workload.NewGenerator(seed, 4)), Nodes: []string{"n1", "n2", "n3"}, Threads: 4,
+			Generator: Paced(pace, workload.NewGenerator(seed, 4)), Nodes: []string{"n1", "n2", "n3"}, Threads: 4,
 			Clock: s.clock, OpTimeout: 2 * time.Second, Backoff: clientloop.DefaultBackoff,
 			Open: func(home string, _ bool) clientloop.Client { return toyClient{s, home} },
 			Record: func(e histories.Event) histories.Event {
@@ -134,7 +135,7 @@ func (s *toy) test(t *testing.T, seed uint64, extra bool) (events []histories.Ev
 		if s.losesPower {
 			time.AfterFunc(faultAt+time.Millisecond, s.cutPower)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), pace.End())
+		ctx, cancel := context.WithTimeout(t.Context(), pace.LatestEnd())
 		defer cancel()
 		if _, err := loop.Start(ctx).Await(t.Context()); err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ package load
 
 import (
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/workloads/application"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 	"github.com/capsize-raft/capsize/internal/workloads/plainlock"
@@ -26,19 +27,19 @@ import (
 	"github.com/capsize-raft/capsize/workloads/transact"
 )
 
-// Options are the values of a plan that determine a workload.
+// Options determine a workload. Besides the options of the plan, they say what the system supports.
 type Options struct {
-	Nodes           []string
-	Keys, OpsPerKey int
-	Zipfian         bool // a few keys get most operations
-	Swapless        bool // the system has no compare-and-swap
-	Deletes         bool // the register workloads delete keys too
-	ValueSize       int64
-	Watch           ranges.WatchOptions
-	Queue           queue.Options
-	Requests        []requests.Request // of an application
-	Lock            requests.Lock
-	Placement       *Placement `json:"-"` // nil: the system has one Raft group
+	plans.LoadOptions
+	Nodes []string
+	// Swapless is true if the system has no compare-and-swap.
+	Swapless bool
+	Watch    ranges.WatchOptions
+	Queue    queue.Options
+	// Requests are the requests of an application.
+	Requests []requests.Request
+	Lock     requests.Lock
+	// Placement is nil if the system has one Raft group.
+	Placement *Placement `json:"-"`
 }
 
 const listTransactions, registerTransactions = "list-transactions", "register-transactions"
@@ -85,8 +86,8 @@ func registers(name string) func(Options) (workloads.Workload, error) {
 		options := register.OptionsOf(name, o.Keys, o.OpsPerKey, o.Nodes)
 		options.Swapless = o.Swapless
 		options.Deletes = o.Deletes
-		options.Zipfian = o.Zipfian
-		options.ValueSize = o.ValueSize
+		options.Zipfian = o.IsZipfian()
+		options.ValueSize = int64(o.ValueSize)
 		options.Chooser = o.Placement.chooser()
 		return register.New(options)
 	}
@@ -101,16 +102,11 @@ func newWatch(o Options) (workloads.Workload, error) {
 const minWatchOps = 1000
 
 func (o Options) limits() rolling.Limits {
-	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Zipfian: o.Zipfian, Chooser: o.Placement.chooser()}
+	return rolling.Limits{Keys: o.Keys, Ops: o.OpsPerKey, Zipfian: o.IsZipfian(), Chooser: o.Placement.chooser()}
 }
 
 func (o Options) collections() collections.Options {
-	return collections.Options{Keys: o.Keys, OpsPerKey: o.OpsPerKey, Zipfian: o.Zipfian, Chooser: o.Placement.chooser()}
+	return collections.Options{
+		Keys: o.Keys, OpsPerKey: o.OpsPerKey, Zipfian: o.IsZipfian(), Chooser: o.Placement.chooser(),
+	}
 }
-
-// Load profiles.
-const (
-	Steady = "steady"
-	Ramp   = "ramp"   // from 10 % to 100 % of the rate within the run
-	Bursts = "bursts" // one second at the rate, one second idle
-)

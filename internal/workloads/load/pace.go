@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/generators"
 )
@@ -14,40 +15,27 @@ const (
 	burstOff   = time.Second
 )
 
-// Pace is when the clients perform their operations.
-type Pace struct {
-	Seed            uint64
-	Rate            float64 // operations per second; 0: the next one follows at once
-	Profile         string
-	TimeLimit, Idle time.Duration
-	// Overtime is how long the clients continue after TimeLimit while no update succeeds.
-	Overtime time.Duration
-}
-
-// End returns when the clients end at the latest.
-func (p Pace) End() time.Duration { return p.TimeLimit + p.Overtime }
-
-// Of limits a generator to the pace.
-func (p Pace) Of(of workloads.Generator) workloads.Generator {
+// Paced limits a generator to the rate, the profile and the pauses of a plan.
+func Paced(p *plans.Plan, of workloads.Generator) workloads.Generator {
 	if p.Overtime == 0 {
-		return p.regular(of)
+		return regular(p, of)
 	}
 	return &overtime{
-		Generator: p.regular(of), slow: generators.Stagger(overtimeEvery, of),
+		Generator: regular(p, of), slow: generators.Stagger(overtimeEvery, of),
 		from: p.TimeLimit, late: make(map[int]bool),
 	}
 }
 
 // regular returns the generator for the time before the time limit.
-func (p Pace) regular(of workloads.Generator) workloads.Generator {
+func regular(p *plans.Plan, of workloads.Generator) workloads.Generator {
 	var every time.Duration
 	if p.Rate > 0 {
 		every = time.Duration(float64(time.Second) / p.Rate)
 	}
-	switch p.Profile {
-	case Ramp:
+	switch p.Load {
+	case plans.Ramp:
 		of = generators.Ramp(rampFactor*every, every, p.TimeLimit, of)
-	case Bursts:
+	case plans.Bursts:
 		of = generators.Burst(burstOn, burstOff, generators.Stagger(every, of))
 	default:
 		of = generators.Stagger(every, of)

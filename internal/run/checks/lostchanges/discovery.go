@@ -240,7 +240,7 @@ func (d *discovery) readsThatShow(ctx context.Context, a attempt) (found []*pair
 // values of the others, which are therefore verified again.
 func (d *discovery) verifyAll(ctx context.Context, candidates []*pairs.Pair) (found []*pair) {
 	if len(candidates) > maxPairs {
-		random := rand.New(rand.NewPCG(d.env.ProbeSeed, 0))
+		random := rand.New(rand.NewPCG(d.env.Seed, 0))
 		random.Shuffle(len(candidates), func(i, j int) { candidates[i], candidates[j] = candidates[j], candidates[i] })
 		candidates = candidates[:maxPairs]
 	}

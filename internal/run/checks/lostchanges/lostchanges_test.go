@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
@@ -25,10 +26,10 @@ import (
 func begin(c *probetest.Cluster) *Check {
 	check := &Check{Env: c.Env, Members: members.New(c.Env)}
 	workload := c.Env.Workload
-	c.Env.Clients = 3
+	c.Env.Concurrency = 3
 	c.UseRegisters(1, check.Registers.Observe)
 	c.Env.Workload = workload
-	c.Env.Loop.Generator = load.Pace{Rate: 20}.Of(workload.NewGenerator(1, 3))
+	c.Env.Loop.Generator = load.Paced(&plans.Plan{Rate: 20}, workload.NewGenerator(1, 3))
 	c.Checkers = workload.Checkers(checkers.Limits{})
 	return check
 }

@@ -137,7 +137,7 @@ func (a *audit) worthReading() []pairs.Record {
 	all := lists.Filter(a.records(), func(r pairs.Record) bool {
 		return a.Registers.of(r.Number).mustExist() || !r.IsAcknowledged() && r.UpTo(pairs.RejectedAsStated) > 0
 	})
-	rand.New(rand.NewPCG(a.ProbeSeed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	rand.New(rand.NewPCG(a.Seed, 0)).Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	slices.SortStableFunc(all, func(x, y pairs.Record) int { return lists.TrueFirst(x.Multiple == 0, y.Multiple == 0) })
 	return all
 }

@@ -100,9 +100,9 @@ func TestAKeyThatWasReplacedMustKeepItsValue(t *testing.T) {
 
 func TestEachOfManyKeysIsReadOnEveryNode(t *testing.T) {
 	probetest.Test(t, readOldKeys(t, 1, 1), map[string]probetest.Case{
-		"a correct cluster": {Want: "valid .*covered all 2... keys", Setup: func(c *probetest.Cluster) { c.Env.Clients = 3 }},
+		"a correct cluster": {Want: "valid .*covered all 2... keys", Setup: func(c *probetest.Cluster) { c.Env.Concurrency = 3 }},
 		"n2 loses a key that was written once": {Want: "invalid .*n2", Setup: func(c *probetest.Cluster) {
-			c.Env.Clients = 4
+			c.Env.Concurrency = 4
 			var lost string
 			c.OnRequest = func(r *probetest.Request) error {
 				if r.Kind == "put" && len(c.Values) > 1234 && lost == "" {

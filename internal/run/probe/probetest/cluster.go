@@ -101,7 +101,7 @@ func New() *Cluster {
 		Cut:    func(pairs []faultspec.Pair) { c.Update(func() { c.cut(pairs) }) },
 	})
 	c.Env = probe.NewEnv(probe.Config{
-		Nodes: []string{"n1", "n2", "n3"}, Clients: 1, Disturbed: true, ProbeFaults: faultspec.ProbeFaults(),
+		Nodes: []string{"n1", "n2", "n3"}, Concurrency: 1, Disturbed: true, ProbeFaults: faultspec.ProbeFaults(),
 		OpTimeout: time.Second, RecoveryLimit: 10 * time.Second, ReadyLimit: 20 * time.Second,
 		Backoff: clientloop.DefaultBackoff, ServeWithin: 4 * time.Second,
 		Adapter: simulated.Adapter(c.Client), Can: systems.Capabilities{Membership: c, State: c.state, Status: c.status},
@@ -116,7 +116,7 @@ func New() *Cluster {
 // UseRegisters gives the cluster a workload that replaces its only key after some operations, and returns its clients.
 func (c *Cluster) UseRegisters(opsPerKey int, listeners ...func(histories.Operation)) *traffic.Clients {
 	c.Env.Workload, _ = register.New(register.Options{Keys: 1, OpsPerKey: opsPerKey, Reads: 1, Writes: 9})
-	c.Env.Generator = c.Env.Workload.NewGenerator(1, c.Env.Clients)
+	c.Env.Generator = c.Env.Workload.NewGenerator(1, c.Env.Concurrency)
 	c.Checkers = c.Env.Workload.Checkers(checkers.Limits{})[:1]
 	clients := &traffic.Clients{
 		Env: c.Env, Notify: c.Observe, Listeners: listeners, MustServeReads: func(string) bool { return false },

@@ -43,7 +43,7 @@ func TestSeeds(t *testing.T, seeds uint64, check func(context.Context, *Cluster)
 		for seed := range seeds {
 			synctest.Test(t, func(t *testing.T) {
 				c := New()
-				c.Env.ProbeSeed = seed
+				c.Env.Seed = seed
 				if test.Setup != nil {
 					test.Setup(c)
 				}

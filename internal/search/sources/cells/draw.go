@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -153,7 +153,7 @@ func (s *Source) varyRegisters(plan *plans.Plan, hasLargeValues bool) {
 		plan.Deletes = s.subject.System.Deletes
 	}
 	if hasLargeValues && !s.subject.Set[plankey.ValueSize] {
-		plan.ValueSize = rundir.Bytes(min(s.subject.System.MaxValueSize, largeValueSize))
+		plan.ValueSize = sizes.Bytes(min(s.subject.System.MaxValueSize, largeValueSize))
 	}
 }
 

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -92,7 +92,7 @@ func (s *Source) drawSeed(seed uint64, overhead time.Duration) trial.Test {
 // drawForPosition draws the kind of test that is due: a basic test, a basic test with several groups, a test with a
 // preload, or else an ordinary one.
 func (s *Source) drawForPosition(
-	seed uint64, system explore.System, preload rundir.Bytes, overhead time.Duration,
+	seed uint64, system explore.System, preload sizes.Bytes, overhead time.Duration,
 ) (plans.Plan, schedule.Schedule) {
 	shortest, longest := s.lengthBounds(overhead)
 	basicLength := min(max(basicElections*system.ElectionOf(seed), shortest), longest)

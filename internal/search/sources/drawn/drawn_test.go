@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -48,7 +49,7 @@ func TestOnlyALongSearchInRealTimeDrawsAPreload(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		change func(*Source)
-		want   rundir.Bytes
+		want   sizes.Bytes
 	}{
 		"long":           {change: func(*Source) {}, want: maxFirstPreload},
 		"short":          {change: func(s *Source) { s.subject.Budget = 2 * time.Minute }, want: 0},

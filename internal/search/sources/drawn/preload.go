@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -22,7 +22,7 @@ type preloadState struct {
 	// drawn counts these tests.
 	drawn int
 	// amount is the preload of the next test. It is 0 before the first one.
-	amount rundir.Bytes
+	amount sizes.Bytes
 	// wasRefused is true once the system has failed to accept an amount.
 	wasRefused bool
 	// took is the total duration of these tests.
@@ -57,7 +57,7 @@ const (
 // nextPreload returns the amount with which the next test begins, which is 0 for most tests. Before the first test with
 // a preload, it also sets s.preloads.amount. Tests in virtual time get none, because there a large state takes no
 // longer to recover than a small one.
-func (s *Source) nextPreload() rundir.Bytes {
+func (s *Source) nextPreload() sizes.Bytes {
 	p := &s.preloads
 	isPossible := s.subject.Timing.WallClock && !s.subject.Set[plankey.Preload] && s.subject.System.PreloadEntrySize > 0
 	hasTime := s.subject.Budget >= subject.MinBudgetForProbes && s.subject.Left() > minLeftForPreload
@@ -73,21 +73,21 @@ func (s *Source) nextPreload() rundir.Bytes {
 
 // firstPreloadAmount returns the size of the first preload. It takes the largest of the numbers of keys that the first
 // preload aims at, and limits their size to maxFirstPreload.
-func (s *Source) firstPreloadAmount() rundir.Bytes {
+func (s *Source) firstPreloadAmount() sizes.Bytes {
 	rate := int64(cmp.Or(s.subject.Timing.BacklogRate, s.subject.System.Throughput))
 	keys := max(firstPreloadSeconds*rate, fewestPreloadKeys)
 	if measured := s.subject.Calibration; measured != nil {
 		keysForCompaction := min(int64(compactionSeconds*measured.Throughput), compactionKeys)
 		keys = max(keys, keysForCompaction)
 	}
-	return rundir.Bytes(min(keys*s.subject.System.PreloadEntrySize, maxFirstPreload))
+	return sizes.Bytes(min(keys*s.subject.System.PreloadEntrySize, maxFirstPreload))
 }
 
 // drawWithPreload draws a test with a preload, and counts it in s.preloads. Such a test takes too long to leave its
 // faults to chance, so they always make nodes recover their state, and its probes restart all nodes. Every second one,
 // beginning with the first, has frequent snapshots instead of a long log.
 func (s *Source) drawWithPreload(
-	seed uint64, system explore.System, amount rundir.Bytes,
+	seed uint64, system explore.System, amount sizes.Bytes,
 ) (plans.Plan, schedule.Schedule) {
 	plan := s.subject.Plan
 	plan.Preload = amount
@@ -129,7 +129,7 @@ func (s *Source) measurePreload(o *trial.Outcome) {
 	isQuick := o.Took < s.subject.Budget/(2*preloadShare)
 	switch {
 	case o.Decided() && isQuick && !p.wasRefused:
-		p.amount = min(2*amount, largestPreload, rundir.Bytes(mostPreloadKeys*s.subject.System.PreloadEntrySize))
+		p.amount = min(2*amount, largestPreload, sizes.Bytes(mostPreloadKeys*s.subject.System.PreloadEntrySize))
 	case o.LacksPreload() && !o.Decided() && o.CountedViolation() == nil:
 		p.wasRefused = true
 		p.amount = amount / refusalDivisor

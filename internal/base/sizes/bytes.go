@@ -1,12 +1,10 @@
-package rundir
+package sizes
 
 import (
 	"fmt"
 	"strconv"
 	"strings"
 	"unicode"
-
-	"github.com/capsize-raft/capsize/internal/base/sizes"
 )
 
 // Bytes is an amount of memory or disk space. Its text is a number with a unit: 512MiB, 2GiB.
@@ -28,7 +26,7 @@ func (b Bytes) MarshalText() ([]byte, error) { return []byte(b.String()), nil }
 // number without a unit is rejected, since "--max-size 2" would delete almost everything.
 func (b *Bytes) UnmarshalText(text []byte) error {
 	s := strings.TrimSpace(string(text))
-	n, err := sizes.Parse(s)
+	n, err := Parse(s)
 	if err != nil || strings.TrimRightFunc(s, unicode.IsLetter) == s {
 		return fmt.Errorf("invalid size %q: want a number with a unit, such as 512MiB or 2GiB", s)
 	}
