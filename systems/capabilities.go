@@ -16,8 +16,20 @@ type Capable interface {
 
 // Capabilities are what a system can do besides serving clients. Each field is optional: without it the
 // checks and faults that need it are skipped, which the report mentions. Functions can be called
-// concurrently.
+// concurrently. A struct literal can name the fields of the groups directly, as in Capabilities{Status: status}.
 type Capabilities struct {
+	Properties
+	Observation
+	LogLines
+	Service
+	Lifecycle
+	MemberChanges
+	Administration
+	Output
+}
+
+// Observation is what the nodes report about themselves.
+type Observation struct {
 	// Status asks a node for its role, leader and term. Faults can then target the leader, and the checkers
 	// compare the terms. A status whose role and term can be from different times sets
 	// [histories.Status].Loose.
@@ -33,21 +45,27 @@ type Capabilities struct {
 	// ProposeIndexes asks a node for its status, and returns the lines that would add the indexes in that to the
 	// description of the system. Only checker conform calls it.
 	ProposeIndexes func(ctx context.Context, c clusters.Cluster, node string) ([]string, error)
-	// ClientPrograms is true if Open starts a program. The time that this takes then counts towards no limit of the
-	// system.
-	ClientPrograms bool
+
+	// State asks a node for a digest of what it has applied, without asking another node. The replicas are
+	// compared after all faults have healed.
+	State func(ctx context.Context, c clusters.Cluster, node string) (histories.State, error)
+	// Clock asks a node for its wall clock: the proof that a clock fault took effect.
+	Clock func(ctx context.Context, c clusters.Cluster, node string) (time.Time, error)
+}
+
+// LogLines are the patterns of the log lines that tell of Raft's events. Each of them may be nil.
+type LogLines struct {
 	// LeaderLine matches the line that a node logs when it becomes the leader; its first group is the term.
 	LeaderLine *regexp.Regexp
 	// RoleLine, VoteLine and ApplyLine match the lines that a node logs when it takes a role, grants a vote and applies
 	// an entry. Their groups are named "term" and "role", "term" and "candidate", and "index" and "digest".
 	RoleLine, VoteLine, ApplyLine *regexp.Regexp
-	// VoteLineAfterSync is true if a vote is durable when it is logged, so that a restart must not undo it.
-	VoteLineAfterSync bool
+}
+
+// Service describes what the clients can ask for, and how they do so.
+type Service struct {
 	// Groups is the number of Raft groups on a node; 0 means 1. It applies to patterns without a group named "group".
 	Groups int
-	// Checksums is true if a node detects every changed bit of its files and of the messages of other nodes. It may
-	// then refuse to work, but a wrong answer is a violation.
-	Checksums bool
 	// Limits are the largest requests that the system accepts.
 	Limits Limits
 	// MainWorkload is set for a system without registers. It names the built-in workload whose operations replace
@@ -56,37 +74,34 @@ type Capabilities struct {
 	MainWorkload string
 	// Queues restricts those operations, and the scripts of rules, if the workload is "queue".
 	Queues Queues
+	// ClientPrograms is true if Open starts a program. The time that this takes then counts towards no limit of the
+	// system.
+	ClientPrograms bool
 	// DirectClients is true if a client sends every operation to the node that it was opened for, and to no other. An
 	// answer of a node that is supposed to be down or paused then proves that the fault did not take effect.
 	DirectClients bool
+}
 
-	// State asks a node for a digest of what it has applied, without asking another node. The replicas are
-	// compared after all faults have healed.
-	State func(ctx context.Context, c clusters.Cluster, node string) (histories.State, error)
-	// Clock asks a node for its wall clock: the proof that a clock fault took effect.
-	Clock func(ctx context.Context, c clusters.Cluster, node string) (time.Time, error)
-
-	// StartAfter makes the nodes start one after the other. With [Serving] each waits until the one before it serves
-	// requests, and with a duration such as "2s" for that long. Empty: all start at once. Restarts never wait.
-	StartAfter string
+// Lifecycle says how the nodes start, form a cluster and stop.
+type Lifecycle struct {
 	// Ready returns nil if a node has been ready for requests since its last start, and may ask it. The clients and the
 	// other capabilities must send nothing to a node before. Starting is called before each start of a node's process.
 	Ready    func(ctx context.Context, c clusters.Cluster, node string) error
 	Starting func(node string)
 	// Stopping is called before a node is asked to exit, and returns how. Nil: as its [clusters.Process] says.
 	Stopping func(ctx context.Context, c clusters.Cluster, node string) (clusters.Stop, error)
-	// AdminTimeout is how long a request or a command of the other capabilities may take. 0: each has its default.
-	AdminTimeout time.Duration
 	// Form forms a cluster of the started nodes, for systems whose nodes do not do that on their own. It
 	// retries until ctx ends. run executes a command on a node's host, in the directory of its process.
 	Form func(
 		ctx context.Context, c clusters.Cluster, run func(ctx context.Context, node string, argv []string) error,
 	) error
-
 	// UseCommands is called before the nodes start, with the function by which the other capabilities can run a
 	// command on a node during this run.
 	UseCommands func(run RunCommand)
+}
 
+// MemberChanges says how the members of the cluster can change.
+type MemberChanges struct {
 	// Membership changes the members of the cluster while it serves.
 	Membership Membership
 	// SingleChanges is true for a Membership that makes one change at a time and cannot demote a voter.
@@ -104,7 +119,10 @@ type Capabilities struct {
 	// JoinErrors matches the log lines with which a correct node may exit while it joins the cluster, because the
 	// members that it was started with are outdated or do not answer. The node is then started again. Nil: none.
 	JoinErrors *regexp.Regexp
+}
 
+// Administration is what an operator can do to the system, and a fault therefore too.
+type Administration struct {
 	// Release asks a node which release it runs, such as 3.6.0: the proof that the fault upgrade took effect.
 	Release func(ctx context.Context, c clusters.Cluster, node string) (string, error)
 	// Downgrade prepares a cluster, some or all of whose nodes run a later release, for their return to this one. An
@@ -117,7 +135,6 @@ type Capabilities struct {
 	// Failpoints returns the address, host:port, at which a node's failpoints can be set: see
 	// https://github.com/etcd-io/gofail for the requests. Nil: the system has none.
 	Failpoints func(c clusters.Cluster, node string) string
-
 	// Maintain runs a node's own maintenance, such as compaction or defragmentation, and returns when it has
 	// finished. Clients must not notice it.
 	Maintain func(ctx context.Context, c clusters.Cluster, node string) error
@@ -130,16 +147,10 @@ type Capabilities struct {
 	// group, and a status or State, by which a node is known to have every write.
 	Restore *Restore
 	Rebuild *Rebuild
+}
 
-	// OneAddress is true for systems whose nodes advertise one address to all peers and clients, which rules
-	// out a proxy between two nodes. On a single machine each node then needs its own IP address.
-	OneAddress bool
-	// PeersByName is true if the nodes know each other by [clusters.ByName], so that a node may change its IP address.
-	PeersByName bool
-	// Image is the container image that has the program of a node; empty if Files has it. The cluster is then a
-	// [clusters.Imager].
-	Image string
-
+// Output is what a system adds to the record of a run.
+type Output struct {
 	// Artifacts returns the files of a node to collect after the run, such as traces: names below the host's
 	// directory, and the name of each copy below nodes/<node>/ in the run directory. A protocol trace
 	// is named trace.jsonl, trace.jsonl.gz or trace.jsonl.zst.
@@ -159,9 +170,6 @@ type Capabilities struct {
 // RunCommand runs a command on a node's host, in the directory and with the environment of its process, and returns the
 // standard output. If the command fails, the error ends with what it has printed.
 type RunCommand func(ctx context.Context, node string, argv []string) (string, error)
-
-// Serving is a value of [Capabilities].StartAfter.
-const Serving = "serving"
 
 // StatusCommand is a command that runs on a node's host and prints the node's status.
 type StatusCommand struct {

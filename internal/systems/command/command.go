@@ -89,11 +89,8 @@ func newSystem(spec *Spec) (s *System, err error) {
 // Capabilities returns what the file describes.
 func (s *System) Capabilities() systems.Capabilities {
 	c := systems.Capabilities{
-		OneAddress: s.spec.OneAddress, StartAfter: s.spec.StartAfter, Checksums: s.spec.Checksums,
-		LeaderLine: s.spec.leaderLine, RoleLine: s.spec.roleLine, VoteLine: s.spec.voteLine, ApplyLine: s.spec.applyLine,
-		VoteLineAfterSync: s.spec.VoteLineAfterSync, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
-		Image: s.spec.Image, PeersByName: s.spec.PeersByName, Notes: s.spec.notes, UseCommands: s.useCommands,
-		Mistake: s.mistake, Starting: s.starting, AdminTimeout: s.spec.AdminTimeout, Faults: s.faults(),
+		Properties: s.spec.Properties, LogLines: s.spec.lines, Groups: cmp.Or(s.spec.Groups, len(s.spec.GroupNames)),
+		Notes: s.spec.notes, UseCommands: s.useCommands, Mistake: s.mistake, Starting: s.starting, Faults: s.faults(),
 		MainWorkload: s.spec.MainWorkload(), Queues: s.spec.Queues(), ClientPrograms: len(s.spec.Client.Program) > 0,
 	}
 	c.Limits = systems.Limits{

@@ -21,19 +21,19 @@ func (s *Spec) compileLines() (err error) {
 	if s.VoteLineAfterSync && s.VoteLine == "" {
 		return errors.New("vote-line-after-sync: want vote-line too")
 	}
-	if s.leaderLine, err = expression("leader-line", s.LeaderLine); err != nil {
+	if s.lines.LeaderLine, err = expression("leader-line", s.LeaderLine); err != nil {
 		return err
 	}
-	if s.leaderLine != nil && !capturesTerm(s.leaderLine) {
+	if s.lines.LeaderLine != nil && !capturesTerm(s.lines.LeaderLine) {
 		return fmt.Errorf("leader-line: %q: want a group around the term: (?P<term>\\d+)", s.LeaderLine)
 	}
-	if s.roleLine, err = linePattern("role-line", s.RoleLine, "term", "role"); err != nil {
+	if s.lines.RoleLine, err = linePattern("role-line", s.RoleLine, "term", "role"); err != nil {
 		return err
 	}
-	if s.voteLine, err = linePattern("vote-line", s.VoteLine, "term", "candidate"); err != nil {
+	if s.lines.VoteLine, err = linePattern("vote-line", s.VoteLine, "term", "candidate"); err != nil {
 		return err
 	}
-	s.applyLine, err = linePattern("apply-line", s.ApplyLine, "index", "digest")
+	s.lines.ApplyLine, err = linePattern("apply-line", s.ApplyLine, "index", "digest")
 	return err
 }
 

@@ -38,7 +38,7 @@ func (s *Spec) compileRecreate() error {
 	case s.GroupBy == "" || len(s.Client.Program) == 0 && !s.Client.useGroup():
 		return errors.New("recreate: want group-by, and .Group in the client's requests, which must reach the new group")
 	}
-	for _, line := range []*regexp.Regexp{s.leaderLine, s.roleLine, s.voteLine, s.applyLine} {
+	for _, line := range []*regexp.Regexp{s.lines.LeaderLine, s.lines.RoleLine, s.lines.VoteLine, s.lines.ApplyLine} {
 		if line != nil && line.SubexpIndex("incarnation") < 0 {
 			return fmt.Errorf("recreate: want (?P<incarnation>…) in the pattern %q, because the terms and indexes of the "+
 				"group begin again", line)
