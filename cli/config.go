@@ -250,7 +250,7 @@ func (s *sources) applySaved(plan *harness.Plan) {
 	if s.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(s.file) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)
 	}
-	if !rundir.IsSavedPlan(s.file) {
+	if _, isSaved := rundir.ProvenanceOf(s.file); !isSaved {
 		return
 	}
 	if s.origin(plankey.ElectionLimit) == byDefault {
@@ -381,6 +381,7 @@ func readConfig(flags *pflag.FlagSet) (path string, values map[string]any, err e
 	if err != nil {
 		return "", nil, harness.InvalidValue("--config", path, "a YAML file with a value for each key: "+err.Error())
 	}
+	delete(values, rundir.ProvenanceKey)
 	for key := range values {
 		if plankey.Named(key) == nil {
 			return "", nil, unknown(fmt.Sprintf("%s: unknown key %q", path, key), key, sortedKeys())

@@ -122,6 +122,7 @@ func removesValue(cmd *cobra.Command, name string) bool {
 	}
 	file, values, err := readConfig(cmd.Flags())
 	items, _ := parseList(values[name]) // Only a value that is neither a text nor a list gives an error.
+	_, isSaved := rundir.ProvenanceOf(file)
 	// The command reports a file that cannot be read.
-	return err != nil || len(items) > 0 || os.Getenv(variableOf(name)) != "" || rundir.IsSavedPlan(file)
+	return err != nil || len(items) > 0 || os.Getenv(variableOf(name)) != "" || isSaved
 }

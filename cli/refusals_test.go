@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestAnEmptyFlagThatChoosesTheTestIsRefusedUnlessItRemovesAConfiguredOne(t *testing.T) {
@@ -16,7 +15,7 @@ func TestAnEmptyFlagThatChoosesTheTestIsRefusedUnlessItRemovesAConfiguredOne(t *
 	for name, text := range map[string]string{
 		"full.yaml":  "schedule: faults.yaml\nnemesis: [kill]\nnode-args: [--fast]\nknown: [{kind: g0}]",
 		"empty.yaml": "schedule: ''\nnode-args: []",
-		"saved.yaml": rundir.VersionLine("v0.0.1") + "schedule: ''",
+		"saved.yaml": "saved: {capsize-version: v0.0.1}\nschedule: ''",
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

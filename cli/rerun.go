@@ -45,7 +45,7 @@ func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
 	if err == nil && plan.Cluster == plans.Virtual {
 		r.saved = loadSavedRun(config)
 	}
-	if err == nil && rundir.HasFailureMark(config) {
+	if saved, _ := rundir.ProvenanceOf(config); saved.HasFailed {
 		r.failed = dir
 		r.isFromReport = true
 		return r

@@ -22,8 +22,8 @@ type savedRun struct {
 
 // loadSavedRun returns the run to which a plan belongs, or nil if nothing is known about that run.
 func loadSavedRun(plan string) *savedRun {
-	if outcome, found := rundir.OutcomeInPlan(plan); found {
-		return &savedRun{Outcome: outcome}
+	if saved, _ := rundir.ProvenanceOf(plan); saved.Outcome != nil {
+		return &savedRun{Outcome: *saved.Outcome}
 	}
 	dir := rundir.Directory(filepath.Dir(plan))
 	judgement, judgementErr := rundir.LoadJudgement(dir)

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,7 +20,8 @@ func TestARerunSaysWhetherItsHistoryAndItsFailureAreTheSame(t *testing.T) {
 	facts := new(rundir.Facts)
 	inDirectory := &savedRun{Outcome: rundir.OutcomeOf(same, stale, facts), judgement: stale, record: replay.RecordOf(same)}
 	plan := filepath.Join(t.TempDir(), "plan.yaml")
-	if err := os.WriteFile(plan, []byte("seed: 1\n"+inDirectory.Comment()), 0o644); err != nil {
+	ofReport := rundir.SavedPlan{Saved: &rundir.Provenance{Outcome: &inDirectory.Outcome}}
+	if err := ofReport.Write(plan, "A plan."); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
@@ -56,8 +56,9 @@ func TestARerunNamesBothReleasesOfGoOnlyIfTheyDiffer(t *testing.T) {
 		{"", "go1.27.5", false},
 	} {
 		plan := filepath.Join(t.TempDir(), "plan.yaml")
-		comment := rundir.OutcomeOf(nil, valid, builtWith(c.saved)).Comment()
-		if err := os.WriteFile(plan, []byte("seed: 1\n"+comment), 0o644); err != nil {
+		outcome := rundir.OutcomeOf(nil, valid, builtWith(c.saved))
+		saved := rundir.SavedPlan{Saved: &rundir.Provenance{Outcome: &outcome}}
+		if err := saved.Write(plan, "A plan."); err != nil {
 			t.Fatal(err)
 		}
 		got := loadSavedRun(plan).compare(valid, nil, builtWith(c.again))

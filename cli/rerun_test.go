@@ -41,8 +41,9 @@ func TestThePlanFromAReportGetsVariantsWithItsOwnSchedule(t *testing.T) {
 		plan, schedule string
 		want           bool
 	}{
-		{rundir.FailureMark + "\r\nseed: 7\r\n", "schedule.yaml", true},
-		{rundir.FailureMark + "\nseed: 7\n", "other.yaml", false},
+		{"seed: 7\r\nsaved: {failed: true}\r\n", "schedule.yaml", true},
+		{"# This test has failed. If a repetition passes, variants of it follow.\r\nseed: 7\r\n", "schedule.yaml", true},
+		{"seed: 7\nsaved: {failed: true}\n", "other.yaml", false},
 		{"seed: 7\n", "schedule.yaml", false},
 	} {
 		t.Chdir(t.TempDir())

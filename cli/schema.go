@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/commands/schema"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
+	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -108,6 +109,7 @@ func refinePlan(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
 	}
 	item := &schema.Schema{AnyOf: []*schema.Schema{{Type: []string{"string"}}, of(reflect.TypeFor[command.Known]())}}
 	s.Properties[plankey.Known.Name].Items = item
+	s.Properties[rundir.ProvenanceKey] = &schema.Schema{Description: "Capsize notes here where a saved plan comes from."}
 }
 
 // withEnv allows a map in the key env, which becomes a list before it is decoded.

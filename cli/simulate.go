@@ -116,13 +116,13 @@ func (f *simulateFlags) simulate(cmd *cobra.Command, status *harness.Status) err
 
 // namesSavedRun reports whether a plan is that of one run. It warns if the history of that run cannot be repeated.
 func namesSavedRun(cmd *cobra.Command, plan *harness.Plan, from *sources) bool {
-	written, isSaved := rundir.PlanVersion(from.file)
+	saved, isSaved := rundir.ProvenanceOf(from.file)
 	if isSaved && plan.Cluster != plans.Virtual && plan.System == harness.DefaultPlan().System {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning: this plan is from real processes or from the former simulator of the "+
 			"reference node, so the history differs from that of its run")
 		return true
 	}
-	if warning := replay.VersionWarning(written, self.Build()); isSaved && warning != "" {
+	if warning := replay.VersionWarning(saved.Version, self.Build()); isSaved && warning != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
 	return plan.Cluster == plans.Virtual && plan.Seed != 0
@@ -182,7 +182,8 @@ func warnOfOtherPrograms(cmd *cobra.Command, repetition rundir.Directory) {
 	if err != nil || facts.Program == nil {
 		return
 	}
-	if changed := rundir.ChangedPrograms(cmd.Flag("config").Value.String(), facts.Program.Checksums); len(changed) > 0 {
+	saved, _ := rundir.ProvenanceOf(cmd.Flag("config").Value.String())
+	if changed := saved.ChangedPrograms(facts.Program.Checksums); len(changed) > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the checksum of %s differs from that in the saved test, so the history "+
 			"may differ too\n", mask.Lines(strings.Join(changed, ", ")))
 	}

@@ -91,9 +91,10 @@ func TestAPlanOfAnotherVersionRunsWithAWarning(t *testing.T) {
 	}
 	for _, c := range []struct{ old, new, want string }{
 		{`^$`, "", ""},
-		{`(?m)^#.*`, "", ""}, // a person has written it
-		{`version: .*\nname`, "version: v0.0.1\r\nname", "from Capsize v0.0.1 and not"},
-		{`# capsize-version.*`, "", "from an earlier version"},
+		{`(?s)^#[^\n]*|saved:.*`, "", ""}, // a person has written it
+		{`capsize-version: .*\n`, "capsize-version: v0.0.1\r\n", "from Capsize v0.0.1 and not"},
+		{`(?s)saved:.*`, "# capsize-version: v0.0.1\r\n", "from Capsize v0.0.1 and not"},
+		{`(?s)saved:.*`, "", "from an earlier version"},
 		{`cluster: virtual`, "cluster: local", "the history differs"},
 	} {
 		changed := regexp.MustCompile(c.old).ReplaceAll(saved, []byte(c.new))

@@ -27,7 +27,9 @@ import (
 // run is an active run.
 type run struct {
 	*rundir.Active
-	plan         *resolvedPlan
+	plan *resolvedPlan
+	// saved is the plan in the run directory, which names the copies of the schedule and the system file.
+	saved        Plan
 	options      RunOptions
 	progress     *runProgress
 	interruption *probe.Interruption
@@ -78,7 +80,8 @@ func (r *run) saveInputs() (err error) {
 			return err
 		}
 	}
-	if err := SavePlan(&saved.Plan, r.Dir.Plan()); err != nil {
+	r.saved = saved.Plan
+	if err := SavePlan(&r.saved, r.Dir.Plan()); err != nil {
 		return err
 	}
 	r.announceSecrets()

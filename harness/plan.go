@@ -93,8 +93,10 @@ func (p *resolvedPlan) hasExtraClients() bool {
 }
 
 // SavePlan writes a plan as YAML. The file names the release of a built-in system even if that is the default.
-func SavePlan(p *Plan, path string) error {
-	return rundir.SavePlan(path, new(withRelease(*p)), runnerOf(p).command(path))
+func SavePlan(p *Plan, path string) error { return savePlan(p, path) }
+
+func savePlan(p *Plan, path string, programs ...rundir.Checksum) error {
+	return rundir.SavePlan(path, withRelease(*p), runnerOf(p).command(path), programs...)
 }
 
 // withRelease returns a plan that names the release which it runs, if its system has a default one.

@@ -37,19 +37,18 @@ func (r *recorded) addInputs(report *reports.Run, judgement *Judgement) {
 		if err != nil {
 			continue
 		}
-		if path != r.Dir.Schedule() {
-			var needs []string
-			text, needs = portable(text)
-			report.Needs = append(report.Needs, needs...)
-		} else if !r.Facts.Virtual && !r.plan.Faultless() { // the random faults of a seed depend on the machine
-			report.Elsewhere += " --schedule schedule.yaml"
+		var needs []string
+		switch path {
+		case r.Dir.Plan():
+			text, needs = portable(text, r.provenance(report, judgement))
+		case r.Dir.System():
+			text, needs = portable(text, nil)
+		default:
+			if !r.Facts.Virtual && !r.plan.Faultless() { // The random faults of a seed depend on the machine.
+				report.Elsewhere += " --schedule schedule.yaml"
+			}
 		}
-		if path == r.Dir.Plan() && report.Verdict == StatusInvalid.String() {
-			text = append([]byte(rundir.FailureMark+"\n"), text...)
-		}
-		if path == r.Dir.Plan() && r.Facts.InVirtualTime() {
-			text = append(text, rundir.OutcomeOf(r.History.Events, judgement, &r.Facts).Comment()...)
-		}
+		report.Needs = append(report.Needs, needs...)
 		if name := filepath.Base(path); len(text) > maxInput {
 			report.Needs = append(report.Needs, name+" from the run directory: the file is too large for this page")
 		} else {
@@ -67,18 +66,34 @@ func (r *recorded) addInputs(report *reports.Run, judgement *Judgement) {
 	}
 }
 
-// portable replaces the paths of this machine in a plan or a system file, and lists what they named. It adds no key:
-// the release that wrote the file rejects the keys of later ones.
-func portable(text []byte) (_ []byte, needs []string) {
+// provenance returns what the plan in the report of a run tells about that run.
+func (r *recorded) provenance(report *reports.Run, judgement *Judgement) *rundir.Provenance {
+	p, _ := rundir.ProvenanceOf(r.Dir.Plan())
+	p.HasFailed = report.Verdict == StatusInvalid.String()
+	if r.Facts.InVirtualTime() {
+		p.Outcome = new(rundir.OutcomeOf(r.History.Events, judgement, &r.Facts))
+	}
+	return &p
+}
+
+// portable replaces the paths of this machine in a plan or a system file, and lists what they named. A plan also gets
+// the given provenance, which is nil for a system file.
+func portable(text []byte, provenance *rundir.Provenance) (_ []byte, needs []string) {
 	var document yaml.Node
 	if yaml.Unmarshal(text, &document) != nil || len(document.Content) != 1 {
 		return text, nil
 	}
 	root := document.Content[0]
 	for i := 0; i+1 < len(root.Content); i += 2 {
-		if root.Content[i].Value == "copy-of" { // a file of this machine
+		key := root.Content[i].Value
+		if key == "copy-of" || key == rundir.ProvenanceKey { // The former names a file of this machine.
 			root.Content = slices.Delete(root.Content, i, i+2)
 		}
+	}
+	if provenance != nil {
+		var added yaml.Node
+		_ = added.Encode(map[string]any{rundir.ProvenanceKey: provenance}) // It has only texts and booleans.
+		root.Content = append(root.Content, added.Content...)
 	}
 	for pairs := root.Content; len(pairs) >= 2; pairs = pairs[2:] {
 		key, value := pairs[0], pairs[1]

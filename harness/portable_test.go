@@ -57,7 +57,7 @@ func TestOnlyThePlanInTheReportOfAFailureSaysThatItHasFailed(t *testing.T) {
 	for status, want := range map[Status]bool{StatusInvalid: true, StatusValid: false} {
 		report := reports.Run{Verdict: status.String()}
 		r.addInputs(&report, new(Judgement))
-		if got := strings.Contains(report.Inputs[0].Value, rundir.FailureMark); got != want {
+		if got := strings.Contains(report.Inputs[0].Value, "failed: true"); got != want {
 			t.Errorf("the plan of a run that is %s has the mark: %t, want %t", status, got, want)
 		}
 	}

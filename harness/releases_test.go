@@ -56,11 +56,11 @@ func TestASavedPlanNamesTheDefaultRelease(t *testing.T) {
 func TestOnlyASavedPlanWithoutAReleaseGetsTheFormerDefault(t *testing.T) {
 	const run = "# The resolved configuration of a run. To repeat it: checker run\n"
 	for text, want := range map[string]string{
-		run + "system: hashicorp-raft\nsystem-version: ''":                     "v1.7.3",
-		rundir.FailureMark + "\nsystem: nats":                                  "v2.15.3",
-		"# A regression test for checker regress. It found: x\nsystem: rqlite": "v8.36.0",
-		run + "system: hashicorp-raft\nsystem-version: v1.3.4":                 "v1.3.4",
-		run + "system: hashicorp-raft\nnode-binary: /bin/own":                  "",
+		run + "system: hashicorp-raft\nsystem-version: ''":                                     "v1.7.3",
+		"# This test has failed. If a repetition passes, variants of it follow.\nsystem: nats": "v2.15.3",
+		"# A regression test for checker regress. It found: x\nsystem: rqlite":                 "v8.36.0",
+		run + "system: hashicorp-raft\nsystem-version: v1.3.4":                                 "v1.3.4",
+		run + "system: hashicorp-raft\nnode-binary: /bin/own":                                  "",
 		run + "system: etcd":     "",
 		"system: hashicorp-raft": "",
 	} {

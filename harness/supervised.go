@@ -145,7 +145,7 @@ func (supervisedTime) execute(ctx context.Context, r *run, planned nemesis.Sched
 	if err != nil {
 		return err
 	}
-	if err := rundir.AddChecksums(r.Dir.Plan(), facts.Checksums); err != nil {
+	if err := savePlan(&r.saved, r.Dir.Plan(), rundir.ListChecksums(facts.Checksums)...); err != nil {
 		return err
 	}
 	described, err := r.plan.describeSupervised(ctx)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestTheKeyPackageChoosesTheSimulator(t *testing.T) {
@@ -46,10 +47,8 @@ func TestTheKeyPackageChoosesTheSimulator(t *testing.T) {
 func TestThePlanOfAReportNamesTheProgramsThatHaveChanged(t *testing.T) {
 	plan := DefaultPlan()
 	path := filepath.Join(t.TempDir(), "plan.yaml")
-	if err := SavePlan(&plan, path); err != nil {
-		t.Fatal(err)
-	}
-	if err := rundir.AddChecksums(path, map[string]string{"bin/a b": "01", "c\nnodes: 0": "02"}); err != nil {
+	programs := rundir.ListChecksums(map[string]string{"bin/a b": "01", "c\nnodes: 0": "02"})
+	if err := savePlan(&plan, path, programs...); err != nil {
 		t.Fatal(err)
 	}
 	if loaded, err := rundir.LoadPlan(path); err != nil || loaded.Nodes != plan.Nodes {
@@ -59,11 +58,13 @@ func TestThePlanOfAReportNamesTheProgramsThatHaveChanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ofReport, _ := portable(text)
+	r := &recorded{Run: &rundir.Run{Dir: Directory(filepath.Dir(path))}}
+	ofReport, _ := portable(text, r.provenance(new(reports.Run), nil))
 	if err := os.WriteFile(path, ofReport, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	changed := rundir.ChangedPrograms(path, map[string]string{"bin/a b": "03", "c\nnodes: 0": "02"})
+	saved, _ := rundir.ProvenanceOf(path)
+	changed := saved.ChangedPrograms(map[string]string{"bin/a b": "03", "c\nnodes: 0": "02"})
 	if len(changed) != 1 || changed[0] != "bin/a b" {
 		t.Errorf("got %q", changed)
 	}

@@ -8,17 +8,16 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 func TestAPageWithoutItsDirectoryNamesItsCommitAndKeepsItsReplay(t *testing.T) {
 	r := invalidRun(100)
 	r.Job.Commit = "0123456789ab"
-	r.Inputs = []Field{{"plan.yaml", rundir.FailureMark + "\nnode-env: [API_TOKEN=swordfish99]\n"}}
+	r.Inputs = []Field{{"plan.yaml", "node-env: [API_TOKEN=swordfish99]\nsaved:\n  failed: true\n"}}
 	page := written(t, WriteHTML, r)
 	firstScreen, _, _ := strings.Cut(page, "<h1")
 	wants(t, firstScreen, "commit 0123456789ab", `<noscript><link rel="stylesheet" href="style.css"></noscript>`)
-	wants(t, page, rundir.FailureMark)
+	wants(t, page, "failed: true")
 	lacks(t, page, "swordfish99")
 }
 

@@ -8,11 +8,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
-
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -205,13 +204,7 @@ func write(dir, title string, plan harness.Plan, run harness.Directory) (err err
 			return err
 		}
 	}
-	text, err := yaml.Marshal(plan)
-	if err != nil {
-		return err
-	}
-	head := "# A regression test for checker regress. It found: " + strings.Join(strings.Fields(title), " ") + "\n"
-	if version, _ := rundir.PlanVersion(run.Plan()); version != "" { // another version may have made the run
-		head += rundir.VersionLine(version)
-	}
-	return os.WriteFile(test.Plan(), append([]byte(head), text...), 0o644)
+	ofRun, _ := rundir.ProvenanceOf(run.Plan()) // Another version may have made the run.
+	saved := rundir.SavedPlan{Plan: plan, Saved: &rundir.Provenance{Version: ofRun.Version}}
+	return saved.Write(test.Plan(), "A regression test for checker regress. It found: "+words.OneLine(title))
 }

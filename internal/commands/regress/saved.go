@@ -71,7 +71,7 @@ func loadPlan(dir string) (harness.Plan, error) {
 	plan.SystemFile = files.Resolve(dir, plan.SystemFile)
 	harness.ResolveSystem(&plan, dir)
 	harness.LocateWorkingCopy(&plan, dir)
-	plan.KeepFormerRelease() // The user may have removed the comments by which LoadPlan recognizes a saved plan.
+	plan.KeepFormerRelease() // The user may have removed the key by which LoadPlan recognizes a saved plan.
 	plan.Name = "regress-" + files.SafeName(filepath.Base(dir), "._-", '_')
 	return plan, harness.Validate(&plan)
 }

@@ -24,9 +24,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
-// savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request. The jobs that earlier
-// releases have generated end after 30 minutes, which also have to cover the builds and a search of five.
-const savedTestsTime = 15 * time.Minute
+// savedTestsTime is shared by the saved tests, so that they fit into the job for a pull request. That job ends after 45
+// minutes, which also have to cover the builds and a search of five.
+const savedTestsTime = 30 * time.Minute
 
 // Suite runs saved regression tests. Any violation fails a test, even another one than it was saved for.
 type Suite struct {

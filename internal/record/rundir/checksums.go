@@ -5,15 +5,18 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
 
-// checksumMark begins a comment in a saved plan. It is no key, because it does not configure the run.
-const checksumMark = "# sha256: "
+// Checksum identifies the content of a file.
+type Checksum struct {
+	// File is the name under which a node gets the file.
+	File string `yaml:"file"`
+	// SHA256 is the checksum in hexadecimal digits.
+	SHA256 string `yaml:"sha256"`
+}
 
 // knownChecksums has the checksums of files by their path, size and time, because a search asks in each test.
 var knownChecksums sync.Map
@@ -41,26 +44,20 @@ func ChecksumsOf(paths map[string]string) map[string]string {
 	return checksums
 }
 
-// AddChecksums adds the comments by which a saved plan names the programs that have run it.
-func AddChecksums(plan string, checksums map[string]string) error {
-	text, err := os.ReadFile(plan)
-	if err != nil {
-		return err
+// ListChecksums returns checksums by name as a list in the order of the names. A plan has them in that form, because
+// the value of a key such as "tls.key" would be taken for a secret.
+func ListChecksums(byName map[string]string) (list []Checksum) {
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		list = append(list, Checksum{name, byName[name]})
 	}
-	for _, name := range slices.Sorted(maps.Keys(checksums)) {
-		text = fmt.Appendf(text, "%s%s %+q\n", checksumMark, checksums[name], name)
-	}
-	return files.WriteFile(plan, text)
+	return list
 }
 
-// ChangedPrograms returns the names of the programs that had other checksums when a plan was saved.
-func ChangedPrograms(plan string, present map[string]string) (changed []string) {
-	text, _ := yamlfile.Read(plan) // a plan that cannot be read names no programs
-	for line := range strings.Lines(string(text)) {
-		var checksum, name string
-		_, err := fmt.Sscanf(line, checksumMark+"%s %q", &checksum, &name)
-		if err == nil && present[name] != checksum {
-			changed = append(changed, name)
+// ChangedPrograms returns the names of the programs that had other checksums when the plan was saved.
+func (p Provenance) ChangedPrograms(present map[string]string) (changed []string) {
+	for _, program := range p.Programs {
+		if present[program.File] != program.SHA256 {
+			changed = append(changed, program.File)
 		}
 	}
 	return changed

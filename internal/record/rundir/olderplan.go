@@ -1,7 +1,7 @@
 package rundir
 
 import (
-	"slices"
+	"fmt"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -29,13 +29,43 @@ func PredatesRequiredFaults(path string) bool {
 	return isSaved && !has("require-complete")
 }
 
-// regressionMark begins the comment at the top of the plan of a saved regression test.
-const regressionMark = "# A regression test for checker regress."
+// These comments begin the lines in which plans had their provenance before there was a key for it.
+const (
+	runComment        = "# The resolved configuration of a run."
+	regressionComment = "# A regression test for checker regress."
+	failureComment    = "# This test has failed."
+	versionComment    = "# capsize-version: "
+	checksumComment   = "# sha256: "
+	outcomeComment    = "# history and violation: "
+	goComment         = "# simulator built with: "
+)
 
-// IsSavedPlan reports whether a plan is that of a run, of a saved regression test, or of the report of a failure. Any
-// other plan is a configuration, which follows the defaults.
-func IsSavedPlan(path string) bool {
-	data, err := yamlfile.Read(path)
-	hasMark := func(mark string) bool { return strings.Contains(string(data), mark) }
-	return err == nil && slices.ContainsFunc([]string{planMark, versionMark, regressionMark, FailureMark}, hasMark)
+// provenanceInComments is like [ProvenanceOf] for the text of such a plan.
+func provenanceInComments(plan []byte) (p Provenance, isSaved bool) {
+	isLineEnd := func(r rune) bool { return r == '\n' || r == '\r' }
+	for line := range strings.FieldsFuncSeq(string(plan), isLineEnd) {
+		has := func(format string, values ...any) bool {
+			_, err := fmt.Sscanf(line, format, values...)
+			return err == nil
+		}
+		var program Checksum
+		var outcome Outcome
+		switch {
+		case strings.HasPrefix(line, versionComment):
+			p.Version = strings.TrimSpace(line[len(versionComment):])
+			isSaved = true
+		case has(failureComment):
+			p.HasFailed = true
+			isSaved = true
+		case has(runComment), has(regressionComment):
+			isSaved = true
+		case has(checksumComment+"%s %q", &program.SHA256, &program.File):
+			p.Programs = append(p.Programs, program)
+		case has(outcomeComment+"%s %q", &outcome.History, &outcome.Kind):
+			p.Outcome = &outcome
+		case p.Outcome != nil && has(goComment+"%q", &outcome.Go):
+			p.Outcome.Go = outcome.Go
+		}
+	}
+	return p, isSaved
 }

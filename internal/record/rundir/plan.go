@@ -5,10 +5,51 @@ import (
 	"reflect"
 	"slices"
 
+	"go.yaml.in/yaml/v4"
+
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
+	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/plans"
 )
+
+// SavedPlan is the file of a plan that Capsize has written: that of a run, of a regression test or of a report.
+type SavedPlan struct {
+	plans.Plan `yaml:",inline"`
+	// Saved says where the plan comes from. Capsize writes this key, and it configures nothing.
+	Saved *Provenance `yaml:"saved,omitempty"`
+}
+
+// ProvenanceKey is the key of [SavedPlan].Saved.
+const ProvenanceKey = "saved"
+
+// Provenance is what a plan tells about its run. It is part of the plan, which travels without its run directory.
+type Provenance struct {
+	// Version is the version of Capsize that has made the run, and is empty if that is not known.
+	Version string `yaml:"capsize-version"`
+	// Programs has the checksums of the files of a system that has run under the supervisor.
+	Programs []Checksum `yaml:"programs,omitempty"`
+	// HasFailed is true in the report of a failure. If a repetition passes, variants of it follow.
+	HasFailed bool `yaml:"failed,omitempty"`
+	// Outcome is set in the report of a run in virtual time.
+	Outcome *Outcome `yaml:"outcome,omitempty"`
+}
+
+// SavePlan writes the plan of a run, below a comment with the command that repeats the run.
+func SavePlan(path string, plan plans.Plan, command string, programs ...Checksum) error {
+	saved := SavedPlan{plan, &Provenance{Version: self.Build(), Programs: programs}}
+	return saved.Write(path, "The resolved configuration of a run. To repeat it: "+command)
+}
+
+// Write writes the file, below a comment of one line.
+func (s SavedPlan) Write(path, comment string) error {
+	data, err := yaml.Marshal(s)
+	if err != nil {
+		return fmt.Errorf("save plan: %w", err)
+	}
+	return files.WriteFile(path, fmt.Appendf(nil, "# %s\n%s", comment, data))
+}
 
 // LoadPlan reads a saved plan. Keys that were added since have their defaults.
 func LoadPlan(path string) (plans.Plan, error) {
@@ -16,22 +57,22 @@ func LoadPlan(path string) (plans.Plan, error) {
 	if err != nil {
 		return plans.Plan{}, fmt.Errorf("read plan: %w", err)
 	}
-	plan := plans.Default()
-	isSaved := IsSavedPlan(path)
+	file := SavedPlan{Plan: plans.Default()}
+	_, isSaved := provenanceIn(data)
 	if isSaved {
-		plan.ElectionLimit = plans.NoLimit // A plan that lacks the key was judged without such a limit.
+		file.ElectionLimit = plans.NoLimit // A plan that lacks the key was judged without such a limit.
 	}
-	if err := yamlfile.DecodeSaved(data, &plan); err != nil {
-		return plans.Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeFor[plans.Plan]()))
+	if err := yamlfile.DecodeSaved(data, &file); err != nil {
+		return plans.Plan{}, fmt.Errorf("read plan %s: %w", path, mistakes.InYAML(err, reflect.TypeOf(file)))
 	}
 	if PredatesRequiredFaults(path) {
-		plan.OptionalFaults = slices.Clone(plan.Nemesis)
-		plan.RequireComplete = new(false) // Its release accepted every incomplete check.
+		file.OptionalFaults = slices.Clone(file.Nemesis)
+		file.RequireComplete = new(false) // Its release accepted every incomplete check.
 	}
 	if isSaved {
-		plan.KeepFormerRelease()
+		file.KeepFormerRelease()
 	}
-	return plan, nil
+	return file.Plan, nil
 }
 
 // PlanOf reads the plan of a run, and lets it name the run's copy of the system file.
@@ -41,4 +82,20 @@ func PlanOf(dir Directory) (plans.Plan, error) {
 		plan.SystemFile = dir.System()
 	}
 	return plan, err
+}
+
+// ProvenanceOf returns what a plan tells about its run. isSaved is false if the file cannot be read, or if a person has
+// written it. Such a plan is a configuration, which follows the defaults.
+func ProvenanceOf(path string) (p Provenance, isSaved bool) {
+	data, _ := yamlfile.Read(path) // An empty text has no provenance.
+	return provenanceIn(data)
+}
+
+func provenanceIn(plan []byte) (p Provenance, isSaved bool) {
+	var file struct{ Saved *Provenance }
+	err := yaml.Unmarshal(plan, &file)
+	if err == nil && file.Saved != nil {
+		return *file.Saved, true
+	}
+	return provenanceInComments(plan)
 }

@@ -8,12 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/histories/messages"
@@ -143,51 +140,6 @@ func loadKeys(dir Directory) *follow.Record {
 	}
 	return record
 }
-
-// The comments at the top of a saved plan. They are no keys, because earlier versions would reject the file.
-const (
-	planMark    = "# The resolved configuration of a run."
-	versionMark = "# capsize-version: "
-)
-
-// SavePlan writes a plan as YAML, below comments with the command that repeats the run and with Capsize's version.
-func SavePlan(path string, plan any, command string) error {
-	data, err := yaml.Marshal(plan)
-	if err != nil {
-		return fmt.Errorf("save plan: %w", err)
-	}
-	head := planMark + " To repeat it: " + command + "\n" + VersionLine(self.Build())
-	return files.WriteFile(path, append([]byte(head), data...))
-}
-
-// FailureMark is the comment by which the plan in a report says that its test has failed. That plan travels without its
-// run directory, and a key would make earlier releases reject it.
-const FailureMark = "# This test has failed. If a repetition passes, variants of it follow."
-
-// HasFailureMark reports whether a plan was taken from the report of a failure.
-func HasFailureMark(path string) bool {
-	data, err := yamlfile.Read(path)
-	return err == nil && strings.Contains(string(data), FailureMark)
-}
-
-// VersionLine returns the comment by which a plan names the version of Capsize that has run it.
-func VersionLine(version string) string { return versionMark + version + "\n" }
-
-// PlanVersion returns the version of Capsize that has saved a plan, which is empty for those that did not record it.
-// saved is false if a person has written the file, or if it cannot be read.
-func PlanVersion(path string) (version string, saved bool) {
-	text, _ := yamlfile.Read(path)
-	for line := range strings.FieldsFuncSeq(string(text), isLineEnd) {
-		if version, found := strings.CutPrefix(line, versionMark); found {
-			return strings.TrimSpace(version), true
-		}
-		saved = saved || strings.HasPrefix(line, planMark)
-	}
-	return "", saved
-}
-
-// isLineEnd reports whether a character ends a line of YAML.
-func isLineEnd(r rune) bool { return r == '\n' || r == '\r' }
 
 // AssertionFiles returns the files with assertions in a run directory, by node, in the order of the processes.
 func AssertionFiles(dir Directory, nodes []string) map[string][]string {

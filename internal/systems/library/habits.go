@@ -42,22 +42,15 @@ func (l Library) AllHabits() Habits {
 	return all
 }
 
-// separateHabits returns the flags for the habits among settings, and the other settings. A default has no flag,
-// because a node that an earlier release of Capsize has built would reject it.
+// separateHabits returns the flags for the habits among settings, and the other settings.
 func (l Library) separateHabits(settings []string) (flags, others []string) {
 	all := l.AllHabits()
-	chosen := make(map[string]string)
 	for _, setting := range settings {
-		name, value, _ := strings.Cut(setting, "=")
+		name, _, _ := strings.Cut(setting, "=")
 		if all[name] == nil {
 			others = append(others, setting)
 		} else {
-			chosen[name] = value
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(chosen)) {
-		if chosen[name] != all[name][0] {
-			flags = append(flags, "-"+name+"="+chosen[name])
+			flags = append(flags, "-"+setting)
 		}
 	}
 	return flags, others

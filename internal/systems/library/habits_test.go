@@ -5,10 +5,10 @@ import (
 	"testing"
 )
 
-func TestOnlyTheLastValueOfAHabitIsAFlagAndNoDefaultIs(t *testing.T) {
+func TestOnlyHabitsAreFlags(t *testing.T) {
 	l := Library{Habits: Habits{"reads": {"log", "verify"}}}
-	flags, others := l.separateHabits([]string{"backlog=1s", "reads=verify", "tick=5", "backlog=0s", "pre-vote=true"})
-	if !slices.Equal(flags, []string{"-reads=verify"}) || !slices.Equal(others, []string{"tick=5"}) {
+	flags, others := l.separateHabits([]string{"backlog=1s", "reads=verify", "tick=5"})
+	if !slices.Equal(flags, []string{"-backlog=1s", "-reads=verify"}) || !slices.Equal(others, []string{"tick=5"}) {
 		t.Errorf("flags %q, other settings %q", flags, others)
 	}
 }

@@ -42,8 +42,12 @@ func (f *MessageFault) Flag(types []string) {
 	flag.Func("message-fault", meaning, func(given string) error { return f.set(given, types) })
 }
 
-// set parses a value of the flag, such as "lose" or "lose:MsgVote".
+// set parses a value of the flag, such as "lose" or "lose:MsgVote". The value "false" means no fault.
 func (f *MessageFault) set(given string, types []string) error {
+	if given == "false" {
+		f.fate = ""
+		return nil
+	}
 	fate, messageType, hasType := strings.Cut(given, ":")
 	if !slices.Contains([]Fate{Lose, Duplicate, Overtake}, Fate(fate)) {
 		return fmt.Errorf("want %s, %s or %s", Lose, Duplicate, Overtake)
