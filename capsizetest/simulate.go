@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -37,7 +36,6 @@ func Simulate(t *testing.T, path string, budget time.Duration, change ...func(*h
 	if err := harness.Validate(&plan); err != nil {
 		t.Fatal(err)
 	}
-	defer virtual.EndSimulators()
 	limit := cmp.Or(budget, time.Minute)
 	options := search.Options{Plan: plan, Budget: limit, TriesAllRules: budget == 0, Shrink: limit, Out: t.Output()}
 	result, err := search.Run(t.Context(), harness.Runner{}, options)

@@ -141,7 +141,7 @@ var flagRows = map[string]flagRow{
 	"after":       {value: "rotation.json", shows: `After.Reported.Kind=stale-read`},
 	"shrink":      {value: "7s", shows: `searchRun.Shrink=7s`},
 	"base":        {value: "v1", shows: `searchRun.Base=v1`},
-	"debug":       {value: "true", shows: `useDelve`},
+	"debug":       {value: "true", shows: `newDebugSession`},
 	"debug-at":    {value: "7s", shows: `harnessInspect=7s`, isLate: true},
 	"debug-node":  {value: "n2", shows: `harnessInspect=n2`, isLate: true},
 

@@ -110,11 +110,11 @@ func runTest(
 func runOnce(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
 	mentionServe(cmd, plan.Runs, plan.TimeLimit)
 	progress := progressTo(cmd, textOutput(cmd))
-	judgement, report, err := harnessRun(cmd.Context(), plan, progress, isTerminal(progress))
+	result, err := harnessRun(harness.RunOptions{Out: progress, Terminal: isTerminal(progress)}, cmd.Context(), plan)
 	if err == nil {
 		fmt.Fprintln(progress) // An empty line separates the progress from the result.
 	}
-	return judgement, report, err
+	return result.Judgement, result.Report, err
 }
 
 func newCheck(status *harness.Status) *cobra.Command {

@@ -135,12 +135,15 @@ const maxRepetitions = 20
 func repeatProgram(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
 	progress := progressTo(cmd, cmd.ErrOrStderr())
 	ctx := cmd.Context()
+	options := harness.RunOptions{Session: new(harness.Session), Out: progress}
+	defer options.Session.Close()
 	var before replay.Record
 	for run := 1; ; run++ {
-		judgement, report, err := harnessRun(ctx, plan, progress, false)
+		result, err := harnessRun(options, ctx, plan)
 		if err != nil {
 			return nil, nil, err
 		}
+		judgement, report := result.Judgement, result.Report
 		if run == 1 {
 			warnOfOtherPrograms(cmd, rundir.Directory(report.Dir))
 		}
@@ -165,15 +168,18 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *
 
 // debugProgram runs the plan of a run directory under Delve.
 func debugProgram(cmd *cobra.Command, plan harness.Plan, status *harness.Status) error {
-	if err := useDelve(); err != nil {
-		return err
-	}
-	judgement, report, err := harnessRun(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), false)
+	session, err := newDebugSession()
 	if err != nil {
 		return err
 	}
-	*status = judgement.Status
-	return show(cmd, judgement, report)
+	defer session.Close()
+	options := harness.RunOptions{Session: session, Out: progressTo(cmd, cmd.ErrOrStderr())}
+	result, err := harnessRun(options, cmd.Context(), plan)
+	if err != nil {
+		return err
+	}
+	*status = result.Judgement.Status
+	return show(cmd, result.Judgement, result.Report)
 }
 
 // warnOfOtherPrograms warns if a run has had other programs than the one whose plan it repeats.

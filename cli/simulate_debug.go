@@ -27,10 +27,11 @@ func (f *simulateFlags) debugSupervised(cmd *cobra.Command, plan harness.Plan, s
 		return harness.InvalidValue("debug-at", f.debugAt, "a time of the history, such as 2.5s")
 	}
 	out := cmd.ErrOrStderr()
-	judgement, report, err := harnessRun(cmd.Context(), plan, progressTo(cmd, out), false)
+	result, err := harnessRun(harness.RunOptions{Out: progressTo(cmd, out)}, cmd.Context(), plan)
 	if err != nil {
 		return err
 	}
+	judgement, report := result.Judgement, result.Report
 	*status = judgement.Status
 	dir := rundir.Directory(report.Dir)
 	warnOfOtherPrograms(cmd, dir)

@@ -15,12 +15,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 func TestASimulationPrintsTheCommandThatRepeatsAFailure(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
 	runs := t.TempDir()
 	found, status := resultOf[results.Exploration](t, "simulate", "--runs", runs, "--seeds", "3", "--seed", "1",
 		"--shrink", "0", "--time-limit", "10s", "--nemesis", "partition,kill", "--workload", "local-reads")
@@ -52,7 +50,6 @@ func TestMistakesWithTheFlagsOfASearchAreWrongUsage(t *testing.T) {
 
 func TestANamedFaultThatCannotBeSimulatedIsRefused(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
 	t.Chdir(t.TempDir())
 	if err := os.WriteFile("kill.yaml", []byte("steps: [{at: 1s, duration: 1s, fault: kill}]\n"), 0o644); err != nil {
 		t.Fatal(err)
@@ -71,7 +68,6 @@ func TestANamedFaultThatCannotBeSimulatedIsRefused(t *testing.T) {
 
 func TestAPlanOfAnotherVersionRunsWithAWarning(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
 	t.Chdir(t.TempDir())
 	simulate := func(args ...string) (warning string) {
 		var complaints bytes.Buffer
@@ -110,7 +106,6 @@ func TestAPlanOfAnotherVersionRunsWithAWarning(t *testing.T) {
 
 func TestARunRecordsTheGoOfItsSimulatorAndARerunSaysIfThatDiffers(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
 	t.Chdir(t.TempDir())
 	execute(strings.Fields("run --cluster virtual --seed 1 --time-limit 1s --rate 30 --nodes 1 --nemesis none"))
 	latest, err := filepath.EvalSymlinks("runs/latest")

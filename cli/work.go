@@ -21,7 +21,7 @@ import (
 
 // The commands hand over to these functions. They are variables only so that a test can see that each flag arrives.
 var (
-	harnessRun        = harness.Run
+	harnessRun        = harness.RunOptions.Run
 	harnessConform    = harness.Conform
 	harnessDoctor     = harness.Doctor
 	harnessInspect    = harness.Inspect
@@ -30,8 +30,8 @@ var (
 	writeOrders       = harness.FileOptions.WriteOrders
 	checkWorkload     = harness.Validate
 	describePlan      = harness.RunOptions.Describe
+	newDebugSession   = harness.NewDebugSession
 	buildForNamespace = harness.BuildForNamespace
-	useDelve          = virtual.UseDelve
 
 	searchRun   = search.Run
 	searchRules = search.Rules

@@ -26,7 +26,7 @@ var workFunctions = map[string]any{
 	"harnessRun": &harnessRun, "harnessConform": &harnessConform, "harnessDoctor": &harnessDoctor,
 	"harnessInspect": &harnessInspect, "harnessRedraw": &harnessRedraw, "judgeFile": &judgeFile,
 	"writeOrders": &writeOrders, "checkWorkload": &checkWorkload, "describePlan": &describePlan,
-	"buildForNamespace": &buildForNamespace, "useDelve": &useDelve, "searchRun": &searchRun, "searchRules": &searchRules,
+	"buildForNamespace": &buildForNamespace, "newDebugSession": &newDebugSession, "searchRun": &searchRun, "searchRules": &searchRules,
 	"shrinkRun": &shrinkRun, "bisectRun": &bisectRun, "compareRun": &compareRun, "nightlyRun": &nightlyRun,
 	"mergeNights": &mergeNights, "regressSave": &regressSave, "showCall": &showCall, "runJob": &runJob,
 	"serveListen": &serveListen, "limitSize": &limitSize, "cleanRuns": &cleanRuns, "cleanTemporary": &cleanTemporary,
@@ -76,15 +76,16 @@ func newWitness(t *testing.T) *witness {
 // results returns the empty results of a function.
 func (w *witness) results(name string, function reflect.Type) (results []reflect.Value) {
 	stops := !w.goesOn && name != "describePlan" && name != "addPlans" && !strings.HasPrefix(name, "clean") || name == "serveListen"
+	run := &reports.Run{Dir: "failed", Nodes: []string{"n1"}}
 	for out := range function.Outs() {
 		result := reflect.New(out).Elem()
 		switch {
 		case out == reflect.TypeFor[error]() && stops:
 			result.Set(reflect.ValueOf(errHandedOver))
 		case out == reflect.TypeFor[*reports.Run]():
-			run := new(reports.Run)
-			run.Dir, run.Nodes = "failed", []string{"n1"}
 			result.Set(reflect.ValueOf(run))
+		case out == reflect.TypeFor[harness.RunResult]():
+			result.Set(reflect.ValueOf(harness.RunResult{Judgement: new(harness.Judgement), Report: run}))
 		case out.Kind() == reflect.Pointer:
 			result.Set(reflect.New(out.Elem()))
 		case out.Kind() == reflect.Map && !stops:
@@ -99,6 +100,7 @@ func (w *witness) results(name string, function reflect.Type) (results []reflect
 func (w *witness) write(path string, v reflect.Value) {
 	switch kind := v.Type(); {
 	case kind == reflect.TypeFor[context.Context](), kind.Kind() == reflect.Func, kind == reflect.TypeFor[*time.Location]():
+	case kind == reflect.TypeFor[*harness.Session]():
 	case (kind.Kind() == reflect.Pointer || kind.Kind() == reflect.Interface) && v.IsNil():
 	case kind == reflect.TypeFor[io.Writer]():
 		fmt.Fprintf(w, "%s=%s\n", path, v.Elem().Type())

@@ -50,7 +50,7 @@ func (o RunOptions) open(plan *resolvedPlan) (*run, error) {
 	r := &run{
 		plan: plan, options: o, interruption: &probe.Interruption{Clock: clock.Goroutines{Origin: now}},
 		progress: &runProgress{line: progress.Line{Out: cmp.Or(o.Out, io.Discard), Terminal: o.Terminal}},
-		limits:   plan.startRecord().Limits(),
+		limits:   o.Session.startRecord(plan).Limits(),
 	}
 	r.Active = rundir.NewActive(dir, rundir.NewFacts(dir, rundir.TakeID(now), now, plan.NodeNames()), r.progress.Say)
 	r.release, err = rundir.Lock(dir)

@@ -46,10 +46,10 @@ func (o RunOptions) runControl(ctx context.Context, plan Plan) (RunResult, error
 
 // formsCluster reports whether a run of the same setup without faults is valid. Nodes that are no cluster all lead in
 // every run, whereas a node that votes twice has that effect only if the candidates campaign at the same time.
-func formsCluster(ctx context.Context, plan Plan) bool {
+func (s *Session) formsCluster(ctx context.Context, plan Plan) bool {
 	plan.Seed++
 	plan.TimeLimit = controlTimeLimit
-	control, err := RunOptions{}.runControl(ctx, plan)
+	control, err := RunOptions{Session: s}.runControl(ctx, plan)
 	return err == nil && control.Judgement.Status == StatusValid
 }
 
@@ -79,12 +79,12 @@ func (o RunOptions) controlGuesses(ctx context.Context, plan Plan, test RunResul
 		same := plan
 		same.TimeLimit = min(plan.TimeLimit, maxSameRun)
 		same.Nodes = max(plan.Nodes, minSameRunNodes)
-		answer(RunOptions{OmitFailovers: true}, same)
+		answer(RunOptions{Session: o.Session, OmitFailovers: true}, same)
 	}
 	if len(ofPairs) > 0 {
 		plan.Workload = requests.Pairs
 		plan.TimeLimit = controlTimeLimit
-		answer(RunOptions{questions: &ofPairs}, plan)
+		answer(RunOptions{Session: o.Session, questions: &ofPairs}, plan)
 	}
 	rundir.LinkLatest(plan.Runs, test.Report.Dir) // the controls have moved the link
 	test.Facts.Interrupted = ctx.Err() != nil

@@ -22,6 +22,7 @@ func Describe(ctx context.Context, plan Plan) (Description, error) {
 
 // Describe is like the function [Describe]. It announces a build for virtual time on Out.
 func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error) {
+	defer o.inSession()()
 	p, err := resolveToRun(&plan)
 	if err != nil {
 		return Description{}, err
@@ -29,7 +30,7 @@ func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error
 	if err := p.resolveSecrets(); err != nil {
 		return Description{}, err
 	}
-	source, err := o.readWorkingCopy(ctx, p)
+	source, err := o.Session.readWorkingCopy(ctx, p)
 	if err != nil {
 		return Description{}, err
 	}
@@ -48,11 +49,12 @@ func TraitsOf(ctx context.Context, p *Plan) (Traits, error) { return RunOptions{
 
 // TraitsOf is like the function [TraitsOf].
 func (o RunOptions) TraitsOf(ctx context.Context, p *Plan) (Traits, error) {
+	defer o.inSession()()
 	resolved, err := resolve(*p)
 	if err != nil {
 		return Traits{}, err
 	}
-	system, err := resolved.makeSystem(ctx, o.Installed)
+	system, err := o.makeSystem(ctx, resolved)
 	if err != nil {
 		return Traits{}, err
 	}

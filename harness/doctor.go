@@ -15,7 +15,9 @@ const doctorContainers = 3 // enough to find out which faults containers support
 // Doctor starts the cluster of a plan, asks the agents which faults they support, starts the system until it serves
 // requests, and removes the cluster again. If only the system does not start, it returns both the survey and an error.
 func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Survey, err error) {
-	resolved, err := RunOptions{}.validate(plan)
+	o := RunOptions{Out: out}
+	defer o.inSession()()
+	resolved, err := o.validate(plan)
 	if err != nil {
 		return nil, err
 	}
@@ -25,12 +27,12 @@ func Doctor(ctx context.Context, plan Plan, out io.Writer) (survey schedule.Surv
 	}
 	resolved.Nemesis, resolved.Schedule = []string{"none"}, "" // Fit compares the plan's faults with the survey
 	if isSupervised(&plan) {
-		return resolved.doctorSupervised(ctx, RunOptions{Out: out})
+		return resolved.doctorSupervised(ctx, o)
 	}
 	if plan.Cluster == "docker" || plan.Cluster == "kubernetes" {
 		resolved.Nodes = min(plan.Nodes, doctorContainers)
 	}
-	err = RunOptions{Out: out}.withDeployment(ctx, *resolved, func(_ *run, d *deploy.Deployment) (err error) {
+	err = o.withDeployment(ctx, *resolved, func(_ *run, d *deploy.Deployment) (err error) {
 		survey, err = d.Install(ctx, deploy.Needs{
 			AllFaults: true, Disks: true, Names: true, Probes: resolved.needsProbes(planned),
 		})

@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/lockstep"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // supervisedStore returns a plan for testdata/store.py, which it copies to a directory of its own. The start command is
@@ -66,7 +65,7 @@ func runSteps(t *testing.T, plan Plan, steps ...string) RunResult {
 	if err := os.WriteFile(plan.Schedule, []byte("steps: ["+strings.Join(steps, ", ")+"]"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	result, err := RunOptions{OmitReports: true}.Run(t.Context(), plan)
+	result, err := RunOptions{Session: session, OmitReports: true}.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +137,7 @@ func TestUnderTheSupervisorTheFutureDoesNotChangeThePast(t *testing.T) {
 
 func TestInTheSimulatorTheFutureDoesNotChangeThePast(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for seed, overtime := range []time.Duration{0, time.Second} {
 		plan := DefaultPlan()
 		plan.Cluster = plans.Virtual

@@ -29,7 +29,9 @@ func Inspect(ctx context.Context, plan Plan, at time.Time, node string, command 
 		return err
 	}
 	defer secrets.BeginRun()()
-	return RunOptions{Out: os.Stderr}.withTemporaryRun(*p, func(r *run) error {
+	o := RunOptions{Out: os.Stderr}
+	defer o.inSession()()
+	return o.withTemporaryRun(*p, func(r *run) error {
 		r.inspection = &job.Inspection{At: at, Directory: filepath.Join(job.Root, hostsName, node), Command: command}
 		switch err := (supervisedTime{}).execute(ctx, r, planned); {
 		case errors.Is(err, errInspected):

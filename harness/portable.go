@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -137,31 +136,19 @@ func installCommand(version string) string {
 
 // recordCommit records the commit of a system file's directory, unless the job of CI has named one.
 func (r *run) recordCommit() {
-	if r.plan.HasSystemFile() && r.Facts().Job.Commit == "" {
-		commit := r.plan.systemCommit(r.options.Installed)
-		r.Update(func(f *rundir.Facts) { f.Job.Commit = commit })
+	if !r.plan.HasSystemFile() || r.Facts().Job.Commit != "" {
+		return
 	}
+	dir := r.plan.system.file.Directory
+	commit, _ := remembered(&r.options.Session.commits, dir, func() (string, error) { // It returns no error.
+		ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
+		defer cancel()
+		return commitOf(ctx, dir), nil
+	})
+	r.Update(func(f *rundir.Facts) { f.Job.Commit = commit })
 }
 
 const gitTimeout = 2 * time.Second
-
-// systemCommit returns the commit of the Git repository with the files of the plan's system file; "" if there is none.
-// For a system that is installed already, it returns the answer for an earlier run.
-func (p *resolvedPlan) systemCommit(installed bool) string {
-	dir := p.system.file.Directory
-	if commit, known := installedCommits.Load(dir); installed && known {
-		return commit.(string)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), gitTimeout)
-	defer cancel()
-	commit := commitOf(ctx, dir)
-	installedCommits.Store(dir, commit)
-	return commit
-}
-
-// installedCommits has the commits of systems, by directory. Git looks at each file of a repository to find its
-// changes, which can take more processor time than a short test.
-var installedCommits sync.Map
 
 // commitOf returns the commit of the Git repository with a directory; "" if there is none, or if ctx ends first.
 func commitOf(ctx context.Context, dir string) string {

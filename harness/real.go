@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
@@ -50,7 +52,6 @@ func (r *run) newDeployment() (*deploy.Deployment, error) {
 
 func (r *run) deploymentPlan() (deploy.Plan, error) {
 	p := r.plan
-	installed := r.options.Installed
 	workload, err := p.makeWorkload()
 	if err != nil {
 		return deploy.Plan{}, err
@@ -64,10 +65,15 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 			Workload: workload, Generator: load.Paced(&p.Plan, workload.NewGenerator(p.Seed, p.Concurrency)),
 			Groups: probe.GroupsOf(p.system.groups, p.placement()),
 		},
-		MakeSystem: func(ctx context.Context) (systems.System, error) { return p.makeSystem(ctx, installed) },
-		MakeRelease: func(ctx context.Context, release string) (systems.System, error) {
-			return p.makeRelease(ctx, release, installed)
+		MakeSystem: func(ctx context.Context, target clusters.Platform) (systems.System, error) {
+			return r.options.makeSystemFor(ctx, p, target)
 		},
+		MakeRelease: func(release string) build.MakeSystem {
+			return func(ctx context.Context, target clusters.Platform) (systems.System, error) {
+				return r.options.makeRelease(ctx, p, release, target)
+			}
+		},
+		Agent: r.options.Session.agent, Pinned: r.options.Session.pinned,
 		Module: p.system.Module, OrderedTraces: p.system.isReference,
 		Checkers: workload.Checkers(limitsOf(&p.Plan, r.Dir)), StopQuickly: r.options.OmitReports, Limits: r.limits,
 	}
@@ -80,14 +86,13 @@ func (r *run) deploymentPlan() (deploy.Plan, error) {
 // describe creates the cluster, asks the agents which faults they support, and removes the cluster again.
 func (realTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (described Description, err error) {
 	o.Out = nil // the runs that follow say the same
-	installedCommits.Delete(p.system.file.Directory)
 	err = o.withDeployment(ctx, *p, func(_ *run, d *deploy.Deployment) error {
 		survey, err := d.Install(ctx, deploy.Needs{Disks: true, Names: true, Probes: !p.Faultless()})
 		if err != nil {
 			return err
 		}
 		if p.UpgradeTo != "" {
-			if _, err := p.makeRelease(ctx, p.UpgradeTo, o.Installed); err != nil {
+			if _, err := o.makeRelease(ctx, p, p.UpgradeTo, clusters.Platform{}); err != nil {
 				return err
 			}
 		}

@@ -74,8 +74,8 @@ type System struct {
 	release string
 	// simulatedVersion is the default release of a server in virtual time.
 	simulatedVersion string
-	// reuse is like New, but uses what an earlier call has built. Nil: New builds nothing twice.
-	reuse func(ctx context.Context, p *Plan) (systems.System, error)
+	// build replaces New for a built-in system whose programs the session keeps.
+	build func(context.Context, *Plan, making) (systems.System, error)
 }
 
 // Adapter returns a System for an adapter that does not depend on the plan.

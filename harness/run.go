@@ -34,6 +34,8 @@ func Run(ctx context.Context, plan Plan, out io.Writer, terminal bool) (*Judgeme
 
 // RunOptions are what a run can be given besides its plan. They are for callers that make many runs, such as a search.
 type RunOptions struct {
+	// Session has what the run shares with others. If it is nil, the run has a session of its own.
+	Session  *Session
 	Out      io.Writer // gets the progress; nil: nothing does
 	Terminal bool      // Out is a terminal
 	// Faults, if not nil, replaces the faults of the plan.
@@ -88,6 +90,7 @@ func runnerOf(p *Plan) runner {
 
 // Run is like the function [Run]. If the run was judged but could not be saved, the result comes with the error.
 func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err error) {
+	defer o.inSession()()
 	isRepeated, err := withinLimits(func() (err error) {
 		result, err = o.runOnce(ctx, given)
 		if err == nil {
@@ -96,7 +99,7 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err 
 		return err
 	})
 	if err == nil && result.Judgement.AllLead {
-		if formsCluster(ctx, given) {
+		if o.Session.formsCluster(ctx, given) {
 			result.Facts.FormsCluster = true
 			result, err = o.judgeAgain(ctx, result)
 		}
@@ -114,7 +117,7 @@ func (o RunOptions) runOnce(ctx context.Context, given Plan) (RunResult, error) 
 	if err != nil {
 		return RunResult{}, err
 	}
-	source, err := o.readWorkingCopy(ctx, plan)
+	source, err := o.Session.readWorkingCopy(ctx, plan)
 	if err != nil {
 		return RunResult{}, err
 	}

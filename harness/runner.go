@@ -4,10 +4,7 @@ import (
 	"context"
 	"io"
 
-	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -16,25 +13,27 @@ type Runner struct {
 	// IsStandalone makes each run build the system and write its reports, as checker run does. A search needs neither,
 	// because it has built the system when it described it, and writes reports only for the runs that it keeps.
 	IsStandalone bool
+	// Session has what the tests share. If it is nil, [Runner.Begin] returns a runner that has one.
+	Session *Session
 }
 
-// Begin lets the tests share one agent and the files of their programs, unless ctx is of tests that already do.
-func (r Runner) Begin(ctx context.Context, plan *Plan) (shared context.Context, end func()) {
+// Begin returns a runner with a session of its own, unless r has a session already.
+func (r Runner) Begin(plan *Plan) (begun trial.Runner, end func()) {
 	KeepSystemFile(plan)
-	if r.IsStandalone || sharedagent.From(ctx) != nil {
-		return ctx, func() {}
+	switch {
+	case r.Session != nil:
+		return r, func() {}
+	case r.IsStandalone:
+		r.Session = new(Session)
+	default:
+		r.Session = NewSearchSession()
 	}
-	ctx, stopAgent := sharedagent.With(ctx)
-	ctx, releaseFiles := build.PinFiles(ctx)
-	return ctx, func() {
-		releaseFiles()
-		stopAgent()
-	}
+	return r, r.Session.Close
 }
 
 // Describe is like the function [Describe], and adds what only a search needs.
-func (Runner) Describe(ctx context.Context, plan Plan, out io.Writer) (Description, error) {
-	described, err := RunOptions{Out: out}.Describe(ctx, plan)
+func (r Runner) Describe(ctx context.Context, plan Plan, out io.Writer) (Description, error) {
+	described, err := RunOptions{Session: r.Session, Out: out}.Describe(ctx, plan)
 	if err != nil {
 		return described, err
 	}
@@ -50,8 +49,8 @@ func (r Runner) Validate(t trial.Test) error { return r.options(t).Validate(t.Pl
 
 // Run is like the function [Run].
 func (r Runner) Run(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
-	if t.NeedsNewProcess {
-		virtual.EndSimulators()
+	if t.NeedsNewProcess && r.Session != nil {
+		r.Session.EndSimulators()
 	}
 	result, err := r.options(t).Run(ctx, t.Plan)
 	if result.Judgement == nil {
@@ -68,7 +67,7 @@ func (Runner) Redraw(dir Directory) (*Judgement, *reports.Run, error) { return R
 
 func (r Runner) options(t trial.Test) RunOptions {
 	options := RunOptions{
-		Installed: !r.IsStandalone, OmitReports: !r.IsStandalone,
+		Session: r.Session, Installed: !r.IsStandalone, OmitReports: !r.IsStandalone,
 		OmitFailovers: t.Role == trial.Calibration && !t.HasFailovers,
 	}
 	if t.Faults.HasFaults() || t.Faults.Prepared != nil {

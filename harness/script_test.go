@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -32,7 +31,7 @@ func scriptedPlan(rule rules.Rule, seed uint64) (Plan, RunOptions) {
 // canPlay reports whether the reference node has all faults of a script in virtual time.
 func canPlay(t *testing.T, rule rules.Rule) bool {
 	plan, _ := scriptedPlan(rule, 1)
-	described, err := Describe(t.Context(), plan)
+	described, err := RunOptions{Session: session}.Describe(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,7 +61,7 @@ var unplayableRules = []string{
 
 func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for _, rule := range slices.Concat(rules.All, rules.Random, []rules.Rule{rules.FewFailovers}) {
 		if slices.Contains(unplayableRules, rule.Name) {
 			continue
@@ -100,7 +99,7 @@ func TestScriptsReachTheirSituationsAndDoNotAccuseTheReferenceNode(t *testing.T)
 
 func TestAScriptReachesItsSituationInLargerClusters(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for _, name := range []string{
 		"repair-survives-restart", "minority-elects-nobody", "half-commits-nothing", "members-survive-restart",
 	} {

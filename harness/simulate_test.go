@@ -14,14 +14,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // virtualPlan returns a short test of the reference node. All such tests share one build of its simulator.
 func virtualPlan(t *testing.T, workload string) Plan {
 	t.Helper()
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	plan := DefaultPlan()
 	plan.Cluster = plans.Virtual
 	plan.Seed, plan.Workload, plan.Rate, plan.TimeLimit, plan.Runs = 1, workload, 50, 10*time.Second, t.TempDir()
@@ -132,9 +131,13 @@ func TestANodeThatHasCompactedItsChangesStillAnswersTheProbes(t *testing.T) {
 func play(t *testing.T, plan Plan, options RunOptions) (*Judgement, []histories.Event) {
 	t.Helper()
 	options.OmitReports = true
+	options.Session = session
 	result, err := options.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return result.Judgement, result.Report.History
 }
+
+// session lets the tests share their simulators, because even finding one in the cache takes a second.
+var session = new(Session)

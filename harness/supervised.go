@@ -13,7 +13,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -88,23 +87,19 @@ func (supervisedTime) validate(p *resolvedPlan) error {
 // builtInSystems are those that the supervised copy knows, because it starts before a program can register others.
 var builtInSystems = Systems()
 
-// supervisedDescriptions has a [Description] for each system, so that only the first test of a search asks for it.
-var supervisedDescriptions sync.Map
-
 func (supervisedTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (Description, error) {
 	if err := (RunOptions{}).validateResolved(p); err != nil {
 		return Description{}, err
 	}
-	installedCommits.Delete(p.system.file.Directory)
-	if _, err := p.makeSystem(ctx, o.Installed); err != nil {
+	if _, err := o.makeSystem(ctx, p); err != nil {
 		return Description{}, err
 	}
-	return p.describeSupervised(ctx)
+	return o.Session.describeSupervised(ctx, p)
 }
 
 // describeSupervised asks the agents under a supervisor which faults they support. The system must be built.
-func (p *resolvedPlan) describeSupervised(ctx context.Context) (described Description, err error) {
-	limits := p.startRecord().Limits()
+func (s *Session) describeSupervised(ctx context.Context, p *resolvedPlan) (described Description, err error) {
+	limits := s.startRecord(p).Limits()
 	j, err := p.supervisedJob(supervisedTask{Describes: true}, nemesis.Schedule{}, limits.CreatesData)
 	if err != nil {
 		return described, err
@@ -112,16 +107,14 @@ func (p *resolvedPlan) describeSupervised(ctx context.Context) (described Descri
 	key := fmt.Sprintf("%q", []any{
 		j.Files[systemName], j.Links, p.System, p.SystemVersion, p.NodeBinary, p.Nodes, p.Groups,
 	})
-	text, isKnown := supervisedDescriptions.Load(key)
-	if !isKnown {
+	text, err := remembered(&s.supervisedDescriptions, key, func() (string, error) {
 		result, err := runSupervised(ctx, j)
-		if err != nil {
-			return described, err
-		}
-		text = result.Output
-		supervisedDescriptions.Store(key, text)
+		return result.Output, err
+	})
+	if err != nil {
+		return described, err
 	}
-	if err := json.Unmarshal([]byte(text.(string)), &described); err != nil {
+	if err := json.Unmarshal([]byte(text), &described); err != nil {
 		return described, fmt.Errorf("read what the supervised agents support: %w", err)
 	}
 	for ability, why := range limits.Lacks {
@@ -137,7 +130,7 @@ func (supervisedTime) execute(ctx context.Context, r *run, planned nemesis.Sched
 	facts.SetReal(r.Dir, "local")
 	r.Update(func(f *rundir.Facts) { f.Program = facts })
 	r.recordCommit()
-	system, err := r.plan.makeSystem(ctx, r.options.Installed)
+	system, err := r.options.makeSystem(ctx, r.plan)
 	if err != nil {
 		return err
 	}
@@ -148,7 +141,7 @@ func (supervisedTime) execute(ctx context.Context, r *run, planned nemesis.Sched
 	if err := savePlan(&r.saved, r.Dir.Plan(), rundir.ListChecksums(facts.Checksums)...); err != nil {
 		return err
 	}
-	described, err := r.plan.describeSupervised(ctx)
+	described, err := r.options.Session.describeSupervised(ctx, r.plan)
 	if err != nil {
 		return err
 	}

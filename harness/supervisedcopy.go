@@ -77,14 +77,13 @@ func performSupervisedTask() error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	ctx, stopAgent := sharedagent.With(ctx)
-	defer stopAgent()
 	var task supervisedTask
 	if err := rundir.ReadJSON(filepath.Join(job.Root, taskName), &task); err != nil {
 		return err
 	}
 	// An agent needs no guardian here, because all its changes end with the supervisor.
-	sharedagent.From(ctx).PrefersThisProcess = !task.ServesFUSE
+	session := &Session{agent: &sharedagent.Agent{PrefersThisProcess: !task.ServesFUSE}}
+	defer session.Close()
 	log.SetOutput(io.Discard) // the messages of that agent would be mixed with the result
 	secrets.UseFiles(task.SecretFiles)
 	given, err := rundir.LoadPlan(filepath.Join(job.Root, planName))
@@ -103,7 +102,7 @@ func performSupervisedTask() error {
 	if err := plan.resolveSecrets(); err != nil {
 		return err
 	}
-	options := RunOptions{Installed: true, OmitReports: true}
+	options := RunOptions{Session: session, Installed: true, OmitReports: true}
 	if !task.Describes {
 		return options.runAsCopy(ctx, plan, task, later)
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
@@ -30,6 +31,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/systems/ovsdb"
 	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/internal/systems/redis"
+	"github.com/capsize-raft/capsize/internal/systems/release"
 	"github.com/capsize-raft/capsize/internal/systems/rqlite"
 	"github.com/capsize-raft/capsize/internal/systems/zookeeper"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -57,7 +59,7 @@ var systemsByName = newRegistry("system", map[string]System{
 
 	// Databases.
 	"etcd": {
-		Client: always(etcd.Client()), Version: etcd.ValidVersion, New: makeEtcd, Arguments: true, AppliedTerm: true,
+		Client: always(etcd.Client()), Version: etcd.ValidVersion, build: makeEtcd, Arguments: true, AppliedTerm: true,
 		ServeWithin: 15 * time.Second, Source: etcd.Source, Simulated: etcd.Simulated, simulatedVersion: etcd.Release,
 		Vary:          func(p *Plan) (map[string][]string, error) { return withoutArguments(p, etcdOptions(p).Vary()), nil },
 		StableLeader:  func(p *Plan) bool { return etcdOptions(p).HasPreVote() },
@@ -67,7 +69,7 @@ var systemsByName = newRegistry("system", map[string]System{
 		hasWorkingCopies: true, survives: []string{traits.LateNode, traits.EarlyPartition},
 	},
 	"nats": {
-		Client: always(nats.Client()), Version: versionOf(nats.Module), New: makeNATS, ServeWithin: slowElection,
+		Client: always(nats.Client()), Version: versionOf(nats.Module), build: makeNATS, ServeWithin: slowElection,
 		Copies: nats.MaxReplicas, Groups: func(p *Plan) (systems.Groups, error) { return nats.Groups(p.Groups), nil },
 		Source: nats.Source, Simulated: nats.Simulated, hasWorkingCopies: true, maxPutSize: 512 << 10,
 		release: nats.Release, simulatedVersion: nats.Release,
@@ -79,7 +81,7 @@ var systemsByName = newRegistry("system", map[string]System{
 	},
 	"redis-sentinel": {Client: always(redis.Client()), New: makeRedis, AppliedTerm: true},
 	"rqlite": {
-		Client: clientOfSpec(rqlite.Spec), Version: rqlite.ValidVersion, New: makeRqlite, ServeWithin: slowElection,
+		Client: clientOfSpec(rqlite.Spec), Version: rqlite.ValidVersion, build: makeRqlite, ServeWithin: slowElection,
 		Vary: varyOfSpec(sync.OnceValues(rqlite.Spec)), hasWorkingCopies: true, release: rqlite.Release,
 	},
 	"zookeeper": {
@@ -100,17 +102,32 @@ var systemsByName = newRegistry("system", map[string]System{
 	},
 })
 
-// makeSystem returns the system of the plan. It may build its program, unless that is installed.
-func (p *resolvedPlan) makeSystem(ctx context.Context, installed bool) (systems.System, error) {
-	copied := *p // hosts of several platforms make the system concurrently
+// making says how the programs of a system are built.
+type making struct {
+	release.Builder
+	// isInstalled is true if an earlier run has run the install command of the system.
+	isInstalled bool
+}
+
+// makeSystem returns the system of a plan, with its programs for this machine.
+func (o RunOptions) makeSystem(ctx context.Context, p *resolvedPlan) (systems.System, error) {
+	return o.makeSystemFor(ctx, p, clusters.Platform{})
+}
+
+// makeSystemFor returns the system of a plan, and builds its programs for a platform unless the session has them.
+func (o RunOptions) makeSystemFor(
+	ctx context.Context, p *resolvedPlan, target clusters.Platform,
+) (systems.System, error) {
+	copied := *p // Hosts of several platforms make the system concurrently.
 	if err := copied.resolveSecrets(); err != nil {
 		return nil, err
 	}
-	create := p.system.New
-	if p.system.reuse != nil && (installed || build.IsInstalled()) {
-		create = p.system.reuse
+	if p.system.build == nil {
+		system, err := p.system.New(ctx, &p.Plan)
+		return system, build.ExplainMissingGo(err)
 	}
-	system, err := create(ctx, &p.Plan)
+	builder := release.Builder{Target: target, Built: &o.Session.programs}
+	system, err := p.system.build(ctx, &p.Plan, making{builder, o.Installed || build.IsInstalled()})
 	return system, build.ExplainMissingGo(err)
 }
 
@@ -158,8 +175,9 @@ func referenceSource(context.Context, string) (systems.Source, error) {
 	return systems.Source{Dir: root, Package: "./cmd/raftnode"}, err
 }
 
-func makeEtcd(ctx context.Context, p *Plan) (systems.System, error) {
+func makeEtcd(ctx context.Context, p *Plan, how making) (systems.System, error) {
 	options := etcdOptions(p)
+	options.Builder = how.Builder
 	if p.Schedule != "" {
 		planned, err := schedule.Load(p.Schedule)
 		if err != nil {
@@ -213,13 +231,17 @@ func makeOVSDB(options ovsdb.Options) func(context.Context, *Plan) (systems.Syst
 
 func makeZooKeeper(context.Context, *Plan) (systems.System, error) { return zookeeper.System{}, nil }
 
-func makeRqlite(ctx context.Context, p *Plan) (systems.System, error) {
+func makeRqlite(ctx context.Context, p *Plan, how making) (systems.System, error) {
 	settings := strings.Join(p.Settings, " ")
-	return rqlite.New(ctx, rqlite.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Settings: settings})
+	return rqlite.New(ctx, rqlite.Options{
+		Binary: p.NodeBinary, Version: p.SystemVersion, Settings: settings, Builder: how.Builder,
+	})
 }
 
-func makeNATS(ctx context.Context, p *Plan) (systems.System, error) {
-	return nats.New(ctx, nats.Options{Binary: p.NodeBinary, Version: p.SystemVersion, Buckets: p.Groups})
+func makeNATS(ctx context.Context, p *Plan, how making) (systems.System, error) {
+	return nats.New(ctx, nats.Options{
+		Binary: p.NodeBinary, Version: p.SystemVersion, Buckets: p.Groups, Builder: how.Builder,
+	})
 }
 
 func makeRedis(ctx context.Context, p *Plan) (systems.System, error) {
@@ -232,8 +254,8 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 		Client:  clientOfSpec(l.Spec),
 		Version: versionOf(l.Module), hasWorkingCopies: true, isLibrary: true, release: l.Release,
 		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
-		Groups: func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
-		New:    makeLibrary(l, false), reuse: makeLibrary(l, true),
+		Groups:    func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
+		build:     makeLibrary(l),
 		Simulated: simulated, survives: []string{traits.LateNode, traits.EarlyPartition, traits.InterruptedChange},
 		Source: func(ctx context.Context, version string) (systems.Source, error) {
 			root, err := build.SourceRoot()
@@ -245,15 +267,15 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 	}
 }
 
-func makeLibrary(l library.Library, installed bool) func(context.Context, *Plan) (systems.System, error) {
-	return func(ctx context.Context, p *Plan) (systems.System, error) {
+func makeLibrary(l library.Library) func(context.Context, *Plan, making) (systems.System, error) {
+	return func(ctx context.Context, p *Plan, how making) (systems.System, error) {
 		entries, err := ownKnown(*p)
 		if err != nil {
 			return nil, err
 		}
 		options := library.Options{
 			Binary: p.NodeBinary, Version: p.SystemVersion, Settings: strings.Join(p.Settings, " "), Groups: p.Groups,
-			Reuse: installed, HookOpenBugs: len(entries.Causes()) > 0,
+			Builder: how.Builder, HookOpenBugs: len(entries.Causes()) > 0,
 		}
 		if options.Binary == "" {
 			if options.Source, err = build.SourceRoot(); err != nil {
@@ -281,16 +303,16 @@ var semver = lazy.Compile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
 
 // systemOfFile returns the system that a file describes.
 func systemOfFile(spec *command.Spec) System {
-	create := func(install []string) func(context.Context, *Plan) (systems.System, error) {
-		return func(ctx context.Context, _ *Plan) (systems.System, error) {
-			own := *spec
-			own.Install = install
-			return command.New(ctx, &own)
+	create := func(ctx context.Context, _ *Plan, how making) (systems.System, error) {
+		own := *spec
+		if how.isInstalled {
+			own.Install = nil
 		}
+		return command.New(ctx, &own)
 	}
 	return System{
 		Client: func(*Plan) (systems.KV, error) { return command.Client(spec), nil },
-		New:    create(spec.Install), reuse: create(nil), ServeWithin: slowElection,
+		build:  create, ServeWithin: slowElection,
 		Vary:   func(*Plan) (map[string][]string, error) { return spec.Vary, nil },
 		Groups: func(*Plan) (systems.Groups, error) { return spec.Layout(), nil },
 		sizes:  slices.Compact(slices.Sorted(slices.Values(spec.ClusterSizes))), maxValueSize: spec.MaxValueSize,

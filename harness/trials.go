@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -23,13 +22,11 @@ import (
 
 // This file makes the further starts that tell a wrong setup from a wrong system.
 
-// startRecords has a *trials.Record for each system that this process has run, so that the tests of a search share it.
-var startRecords sync.Map
-
-func (p *resolvedPlan) startRecord() *trials.Record {
+// startRecord returns what the starts of a plan's system have shown so far.
+func (s *Session) startRecord(p *resolvedPlan) *trials.Record {
 	file, _ := filepath.Abs(p.SystemFile) // without a working directory the file cannot be read either
 	key := fmt.Sprintf("%q", []any{file, p.System, p.SystemVersion, p.NodeBinary, p.NodeArgs, p.NodeEnv, p.Cluster})
-	record, _ := startRecords.LoadOrStore(key, new(trials.Record))
+	record, _ := s.startRecords.LoadOrStore(key, new(trials.Record))
 	return record.(*trials.Record)
 }
 
@@ -67,7 +64,7 @@ func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed
 	}
 	switch {
 	case hasStarted:
-		r.plan.startRecord().Started(setup)
+		r.options.Session.startRecord(r.plan).Started(setup)
 	case haveNodesFailed && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
 		r.failedStart = &trials.Failure{Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil}
@@ -85,7 +82,7 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 	if r.failedStart == nil {
 		return nil
 	}
-	record := r.plan.startRecord()
+	record := r.options.Session.startRecord(r.plan)
 	record.Explain(*r.failedStart, r.limits, func(setup trials.Setup) (trials.Result, bool) {
 		r.progress.Say("the first start has failed; to find the cause, the cluster is started %s", setup)
 		return r.try(ctx, setup)
@@ -101,7 +98,8 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result, ok bool) {
 	plan := *r.plan
 	plan.ReadyLimit = setup.ReadyLimit
-	trial, err := RunOptions{Installed: true, OmitReports: true, OmitFailovers: true}.open(&plan)
+	options := RunOptions{Session: r.options.Session, Installed: true, OmitReports: true, OmitFailovers: true}
+	trial, err := options.open(&plan)
 	if err != nil {
 		return result, false
 	}
@@ -151,7 +149,7 @@ func (o RunOptions) controlStart(ctx context.Context, plan Plan, first RunResult
 		faults.Steps[i].Duration = controlTimeLimit
 	}
 	plan.TimeLimit = controlTimeLimit
-	quiet := RunOptions{Faults: &faults, Installed: true, OmitReports: o.OmitReports}
+	quiet := RunOptions{Session: o.Session, Faults: &faults, Installed: true, OmitReports: o.OmitReports}
 	control, err := quiet.runOnce(ctx, plan)
 	isSetup := err == nil && (control.hasFailedStart() || control.Judgement.Mistake != "")
 	if isSetup || errors.Is(err, errNewLimits) {

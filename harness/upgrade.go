@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy"
@@ -97,7 +98,9 @@ func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, er
 	if err != nil {
 		return plan.Cluster == "netns", err
 	}
-	system, err := p.makeSystem(ctx, false)
+	var o RunOptions
+	defer o.inSession()()
+	system, err := o.makeSystem(ctx, p)
 	needsAddresses = p.Cluster == "netns" || (err == nil && systems.CapabilitiesOf(system).OneAddress)
 	if err != nil || !needsAddresses {
 		return needsAddresses, err
@@ -114,7 +117,7 @@ func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, er
 		names = lists.AppendNew(names, p.UpgradeTo)
 	}
 	for _, name := range names {
-		if system, err = p.makeRelease(ctx, name, false); err == nil {
+		if system, err = o.makeRelease(ctx, p, name, clusters.Platform{}); err == nil {
 			_, err = system.Files(ctx)
 		}
 		if err != nil {
@@ -125,7 +128,9 @@ func BuildForNamespace(ctx context.Context, plan *Plan) (needsAddresses bool, er
 }
 
 // makeRelease returns the system in another release: the plan's, except for its program. It may build that.
-func (p *resolvedPlan) makeRelease(ctx context.Context, release string, installed bool) (systems.System, error) {
+func (o RunOptions) makeRelease(
+	ctx context.Context, p *resolvedPlan, release string, target clusters.Platform,
+) (systems.System, error) {
 	other := *p
 	if p.HasSystemFile() {
 		spec, err := p.system.file.InRelease(release)
@@ -133,7 +138,7 @@ func (p *resolvedPlan) makeRelease(ctx context.Context, release string, installe
 			return nil, err
 		}
 		other.system = &resolvedSystem{System: systemOfFile(spec), file: spec}
-		return other.makeSystem(ctx, installed)
+		return o.makeSystemFor(ctx, &other, target)
 	}
 	other.NodeBinary, other.SystemVersion = "", release
 	if isPath(release) {
@@ -145,5 +150,5 @@ func (p *resolvedPlan) makeRelease(ctx context.Context, release string, installe
 		}
 		other.SystemVersion = ""
 	}
-	return other.makeSystem(ctx, installed)
+	return o.makeSystemFor(ctx, &other, target)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // playVaried plays a script on the reference node, which must not be accused. It returns nil if the simulator lacks a
@@ -40,7 +39,7 @@ func countMoves(history []histories.Event, text string) (count int) {
 
 func TestAVariationAddsItsMoveToAScript(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for name, move := range map[string]string{
 		"late-append+restart":                      "a restart of",
 		"late-append+power-failure":                "the power of",
@@ -75,7 +74,7 @@ func TestAVariationAddsItsMoveToAScript(t *testing.T) {
 
 func TestNoVariedScriptAccusesTheReferenceNode(t *testing.T) {
 	testenv.Nightly(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	played, changed := 0, 0
 	for i, script := range rules.VariedScripts() {
 		history := playVaried(t, script, uint64(i+1))

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -14,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -81,9 +79,9 @@ func (p *resolvedPlan) validateVirtualFile() error {
 }
 
 // buildVirtual returns the system of a valid plan in virtual time, and builds its program.
-func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*protocol.System, *virtual.Program, error) {
+func (o RunOptions) buildVirtual(ctx context.Context, p *resolvedPlan) (*protocol.System, *virtual.Program, error) {
 	if p.HasSystemFile() {
-		return p.buildVirtualFile(ctx, out)
+		return o.buildVirtualFile(ctx, p)
 	}
 	registered := p.system
 	setup := protocol.SetupOf(&p.Plan)
@@ -95,20 +93,18 @@ func (p *resolvedPlan) buildVirtual(ctx context.Context, out io.Writer) (*protoc
 	// The source can depend on the working directory. Without one, the build reports the error.
 	dir, _ := os.Getwd()
 	input := virtual.Input{
-		Name: p.System + " " + workcopy.BuildKey(setup.Version) + " " + dir, Adapter: registered.Simulated,
+		Name: p.System + " " + setup.Version + " " + dir, Adapter: registered.Simulated,
 		WritesTraces: system.WritesTraces,
 		Source:       func(ctx context.Context) (systems.Source, error) { return registered.Source(ctx, setup.Version) },
 	}
-	built, err := virtual.Build(ctx, input, out)
+	built, err := o.Session.simulators.Build(ctx, input, o.Out)
 	if err != nil {
 		return nil, nil, fmt.Errorf("build %s for virtual time: %w", p.systemName(), err)
 	}
 	return system, built, nil
 }
 
-func (p *resolvedPlan) buildVirtualFile(
-	ctx context.Context, out io.Writer,
-) (*protocol.System, *virtual.Program, error) {
+func (o RunOptions) buildVirtualFile(ctx context.Context, p *resolvedPlan) (*protocol.System, *virtual.Program, error) {
 	spec := new(*p.system.file)
 	input := virtual.InputOfFile(spec)
 	system, err := protocol.NewSystemOfFile(ctx, spec, p.NodeNames())
@@ -116,7 +112,7 @@ func (p *resolvedPlan) buildVirtualFile(
 		return nil, nil, err
 	}
 	input.WritesTraces = system.WritesTraces
-	built, err := virtual.Build(ctx, input, out)
+	built, err := o.Session.simulators.Build(ctx, input, o.Out)
 	if err != nil && ctx.Err() == nil {
 		err = invalid("system-file", p.SystemFile, fmt.Sprintf("package %s: %v", spec.Package, err))
 	}
@@ -126,6 +122,7 @@ func (p *resolvedPlan) buildVirtualFile(
 // BuildSimulator builds the program that runs a valid plan in virtual time, for machines without a compiler. It returns
 // the file, and what the build has left out.
 func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string, limits []string, err error) {
+	defer o.inSession()()
 	resolved, err := resolve(plan)
 	if err != nil {
 		return "", nil, err
@@ -134,7 +131,7 @@ func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string,
 		return "", nil, &UsageError{Reason: "only a Go program whose source is known has a simulator that can be built " +
 			"for other machines: run the search on this machine, or with real processes"}
 	}
-	_, built, err := resolved.buildVirtual(ctx, o.Out)
+	_, built, err := o.buildVirtual(ctx, resolved)
 	if err != nil {
 		return "", nil, err
 	}
@@ -142,7 +139,7 @@ func (o RunOptions) BuildSimulator(ctx context.Context, plan Plan) (path string,
 }
 
 func (virtualTime) describe(ctx context.Context, p *resolvedPlan, o RunOptions) (Description, error) {
-	system, built, err := p.buildVirtual(ctx, o.Out)
+	system, built, err := o.buildVirtual(ctx, p)
 	if err != nil {
 		return Description{}, err
 	}
@@ -169,7 +166,7 @@ func (p *resolvedPlan) virtualSurvey(system *protocol.System) schedule.Survey {
 // execute lets a simulator run the plan. It asks Git for no commit, which would take longer than some simulations.
 func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule) error {
 	p := r.plan
-	system, built, err := p.buildVirtual(ctx, r.options.Out)
+	system, built, err := r.options.buildVirtual(ctx, p)
 	if err != nil {
 		return err
 	}

@@ -26,11 +26,13 @@ func LocateWorkingCopy(p *Plan, dir string) {
 
 // readWorkingCopy returns the state of the plan's working copy; nil if it has none. The builds that follow have that
 // state.
-func (o RunOptions) readWorkingCopy(ctx context.Context, p *resolvedPlan) (*workcopy.State, error) {
+func (s *Session) readWorkingCopy(ctx context.Context, p *resolvedPlan) (*workcopy.State, error) {
 	if !p.system.hasWorkingCopies || !workcopy.Is(p.SystemVersion) {
 		return nil, nil
 	}
-	state, err := workcopy.Read(ctx, p.SystemVersion, o.Installed)
+	state, err := remembered(&s.workingCopies, p.SystemVersion, func() (workcopy.State, error) {
+		return workcopy.Read(ctx, p.SystemVersion)
+	})
 	return &state, err
 }
 

@@ -97,8 +97,8 @@ func shrinkBudget(isSmall bool) (time.Duration, error) {
 	return budget, nil
 }
 
-func (r *runner) Begin(ctx context.Context, _ *plans.Plan) (shared context.Context, end func()) {
-	return ctx, r.simulators.endIdle
+func (r *runner) Begin(*plans.Plan) (begun trial.Runner, end func()) {
+	return r, r.simulators.endIdle
 }
 
 func (r *runner) Describe(context.Context, plans.Plan, io.Writer) (trial.Description, error) {

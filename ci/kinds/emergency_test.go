@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -80,7 +79,7 @@ func TestEmergenciesOfRealProcesses(t *testing.T) {
 
 func TestEmergenciesInVirtualTime(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	runEmergencies(t, t.TempDir(), plans.Virtual)
 }
 
@@ -138,7 +137,7 @@ func runEmergencies(t *testing.T, dir, cluster string) {
 			if cluster != plans.Virtual {
 				t.Parallel()
 			}
-			result, err := harness.RunOptions{Faults: faults}.Run(t.Context(), plan)
+			result, err := harness.RunOptions{Session: session, Faults: faults}.Run(t.Context(), plan)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -27,8 +26,8 @@ func TestEveryFaultTakesEffectInASimulationThatClaimsIt(t *testing.T) {
 	plan.System = "../../docs/examples/raftnode.yaml"
 	plan.Cluster = plans.Virtual
 	harness.ResolveSystem(&plan, "")
-	t.Cleanup(virtual.EndSimulators)
-	described, err := harness.Describe(t.Context(), plan)
+	t.Cleanup(session.EndSimulators)
+	described, err := harness.RunOptions{Session: session}.Describe(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +69,7 @@ func injectEach(
 		if first := precededBy[about.Name]; first != "" {
 			steps = slices.Insert(steps, 0, schedule.Step{At: 3 * time.Second, Duration: 6 * time.Second, Fault: first})
 		}
-		history, err := run(harness.RunOptions{Faults: &schedule.Schedule{Steps: steps}, OmitReports: true})
+		history, err := run(harness.RunOptions{Session: session, Faults: &schedule.Schedule{Steps: steps}, OmitReports: true})
 		tookEffect := slices.ContainsFunc(history, func(e histories.Event) bool {
 			return e.Fault != nil && e.Fault.Name == about.Name && e.Fault.Phase == histories.TookEffect
 		})

@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/workloads/load"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/simulation"
@@ -65,7 +64,7 @@ func TestRealProcesses(t *testing.T) {
 
 func TestAProgramInVirtualTime(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	runTable(t, t.TempDir(), plans.Virtual)
 }
 
@@ -116,7 +115,7 @@ func runTable(t *testing.T, dir, cluster string) {
 			if r.checker == "" {
 				plan.RecoveryLimit = time.Minute // a correct store never reaches it
 			}
-			result, err := harness.RunOptions{Faults: r.faults()}.Run(t.Context(), plan)
+			result, err := harness.RunOptions{Session: session, Faults: r.faults()}.Run(t.Context(), plan)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -231,3 +230,6 @@ func (s server) Put(_ context.Context, key string, value int64) (histories.Reply
 }
 
 func (server) Close() error { return nil }
+
+// session lets the tests share their simulators, because even finding one in the cache takes a second.
+var session = new(harness.Session)

@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -33,7 +32,7 @@ func newStrictServer(t *testing.T, cluster string) strictServer {
 	}
 	s.file = strings.Replace(readFile(t, source, "strict.yaml"), "package: .", "package: "+source, 1)
 	if cluster == plans.Virtual {
-		t.Cleanup(virtual.EndSimulators)
+		t.Cleanup(session.EndSimulators)
 		return s
 	}
 	build := exec.Command("go", "build", "-tags=strict", "-ldflags=-X 'main.release=1.0 beta'", "-o", s.dir, source)

@@ -18,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -42,7 +41,7 @@ func historyOfScript(
 	plan.MinOK = 1
 	plan.Runs = t.TempDir()
 	script := &schedule.Script{Rule: rule.Name, Election: 750 * time.Millisecond, Resets: true, May: options}
-	result, err := harness.RunOptions{Faults: &schedule.Schedule{Script: script}, OmitReports: true}.Run(t.Context(), plan)
+	result, err := harness.RunOptions{Session: session, Faults: &schedule.Schedule{Script: script}, OmitReports: true}.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +54,7 @@ func historyOfScript(
 // The test plays each stage once and each interruption twice. The nightly search for false alarms plays all cells.
 func TestInterruptedProceduresComeToTheirEndAndDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Nightly(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	const columns = 12
 	observed := make(map[string]bool) // by procedure
 	var unobserved []string
@@ -78,7 +77,7 @@ func TestInterruptedProceduresComeToTheirEndAndDoNotAccuseTheReferenceNode(t *te
 
 func TestAnOptionAddsItsMoveAndDoesNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Nightly(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for _, c := range []struct{ option, cell, move string }{
 		{"overlapping-removal", "send-snapshot.sending.new-leader", "the removal of"},
 		{"overlapping-demotion", "transfer.requested.new-leader", "the demotion of"},
@@ -107,7 +106,7 @@ func TestAnOptionAddsItsMoveAndDoesNotAccuseTheReferenceNode(t *testing.T) {
 // Such a script lists no fault that removes a node, and yet the simulation must know where the data is.
 func TestAPromotionIsInterruptedInASystemThatCannotDemote(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	examples, err := filepath.Abs("../../docs/examples")
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +128,7 @@ func TestAPromotionIsInterruptedInASystemThatCannotDemote(t *testing.T) {
 
 func TestOverlappingChangesDoNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for _, name := range []string{"one-change-at-a-time", "new-leader-commits-first"} {
 		rule, _ := rules.Named(name)
 		if reach := playScript(t, "../../docs/examples/raftnode.yaml", rule, nil, 0); len(reach.Evidence) == 0 {
@@ -141,7 +140,7 @@ func TestOverlappingChangesDoNotAccuseTheReferenceNode(t *testing.T) {
 // The nightly search for false alarms plays all examinations.
 func TestAnExaminedNodeLeadsAndTheReferenceNodeIsNotAccused(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for name, options := range map[string][]string{
 		"examine.install-snapshot.restart": {"transfers"}, "examine.truncate": nil, "examine.append.full-disk": {"transfers"},
 	} {
@@ -154,7 +153,7 @@ func TestAnExaminedNodeLeadsAndTheReferenceNodeIsNotAccused(t *testing.T) {
 
 func TestASingleDiskErrorIsConfirmedOnlyIfItOccursAndDoesNotAccuseTheReferenceNode(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	occurs := map[string]bool{"disk-error.take-snapshot.create-1": true, "disk-error.append.fsync-24": false}
 	for _, series := range rules.DiskErrors() {
 		occurs["disk-error."+series.Procedure+".fsync-1"] = true

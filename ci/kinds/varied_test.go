@@ -8,13 +8,12 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // Package harness tests the other variations with the adapter in Go.
 func TestAVariationInjectsItsFaultAndDoesNotAccuseAWholeProgram(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	for name, fault := range map[string]string{
 		"late-append+stop": "term", "log-is-repaired+removal-instead": "remove-running",
 	} {

@@ -28,7 +28,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // measurement has the values of the flags.
@@ -76,7 +75,6 @@ func (m *measurement) run(ctx context.Context, names []string, out io.Writer) (h
 	if err != nil {
 		return harness.StatusFailed, err
 	}
-	defer virtual.EndSimulators()
 	var searches []measure.Search
 	for _, mutant := range corpus {
 		run := func(ctx context.Context) (*results.Exploration, error) {

@@ -34,7 +34,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -48,8 +47,9 @@ var (
 // drawn faults.
 func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Run) {
 	t.Helper()
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	simulate := func(plan harness.Plan, options harness.RunOptions) {
+		options.Session = session
 		plan.Runs = t.TempDir()
 		plan.Cluster = plans.Virtual
 		plan.Settings = []string{"snapshot-entries=20", "keep-entries=5"}
@@ -96,7 +96,7 @@ func testOf(rule rules.Rule) (harness.Plan, harness.RunOptions) {
 func simulatedRules(t *testing.T) []rules.Rule {
 	plan := harness.DefaultPlan()
 	plan.Cluster = plans.Virtual
-	described, err := harness.Describe(t.Context(), plan)
+	described, err := harness.RunOptions{Session: session}.Describe(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,7 +219,7 @@ func (m maker) simulateMutants(t *testing.T, corpus []mutants.Mutant) {
 		t.Fatal(err)
 	}
 	t.Chdir(source)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	runs := filepath.Join(m.dir, "mutants")
 	scripts := simulatedRules(t)
 	for i, mutant := range corpus {
@@ -229,7 +229,7 @@ func (m maker) simulateMutants(t *testing.T, corpus []mutants.Mutant) {
 		}
 		o.Plan.Seed, o.Plan.Runs = 1, t.TempDir()
 		o.Tests, o.Budget = 4, time.Minute
-		found, err := search.Run(t.Context(), harness.Runner{}, o)
+		found, err := search.Run(t.Context(), harness.Runner{Session: session}, o)
 		if err != nil {
 			t.Fatalf("%s: %v", mutant.Name, err)
 		}
@@ -274,3 +274,6 @@ func (m maker) simulateLibraries() {
 		}
 	}
 }
+
+// session lets the tests share their simulators, because even finding one in the cache takes a second.
+var session = new(harness.Session)

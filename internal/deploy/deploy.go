@@ -18,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
+	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
@@ -41,10 +42,13 @@ type Plan struct {
 	// System has the workload and the groups. The deployment adds the adapter and the hosts.
 	System probe.System
 	// MakeSystem returns the adapter, and MakeRelease that of another release. Both may build programs.
-	MakeSystem  func(context.Context) (systems.System, error)
-	MakeRelease func(ctx context.Context, release string) (systems.System, error)
-	Spec        *command.Spec // the system file; nil for any other system
-	Module      string        // the Go module under test; empty: that of the program
+	MakeSystem  build.MakeSystem
+	MakeRelease func(release string) build.MakeSystem
+	// Agent and Pinned are shared with the other tests of a search, and are nil outside of one.
+	Agent  *sharedagent.Agent
+	Pinned *build.Pinned
+	Spec   *command.Spec // the system file; nil for any other system
+	Module string        // the Go module under test; empty: that of the program
 	// OrderedTraces is true if the times in the traces give the order of their events, as long as the nodes share a clock.
 	OrderedTraces bool
 

@@ -38,8 +38,8 @@ func (d *Deployment) installTools(ctx context.Context, planned nemesis.Schedule)
 	if err != nil {
 		return fmt.Errorf("prepare the tools for a restore: %w", err)
 	}
-	installer := d.plan.newInstaller(func(ctx context.Context) (systems.System, error) {
-		system, err := d.plan.MakeSystem(ctx)
+	installer := d.plan.newInstaller(func(ctx context.Context, target clusters.Platform) (systems.System, error) {
+		system, err := d.plan.MakeSystem(ctx, target)
 		return restoreTools{system}, err
 	})
 	err = d.everyNode(ctx, func(ctx context.Context, node string) error {

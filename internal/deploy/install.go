@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/local"
 	"github.com/capsize-raft/capsize/internal/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
@@ -39,7 +38,7 @@ type Needs struct {
 // Install creates the cluster, copies the programs to its hosts, starts the agents, and asks them which faults they
 // support.
 func (d *Deployment) Install(ctx context.Context, need Needs) (schedule.Survey, error) {
-	system, err := d.plan.MakeSystem(ctx)
+	system, err := d.plan.MakeSystem(ctx, clusters.Platform{})
 	if err != nil {
 		return nil, err
 	}
@@ -142,11 +141,11 @@ func (d *Deployment) makeCluster(ctx context.Context, need Needs) (clusters.Clus
 }
 
 // newInstaller returns an installer that calls remake to build the system for hosts of another platform.
-func (p *Plan) newInstaller(remake func(context.Context) (systems.System, error)) *build.Installer {
+func (p *Plan) newInstaller(remake build.MakeSystem) *build.Installer {
 	if p.Spec != nil { // its install command knows no target, and must not run twice
 		remake = nil
 	}
-	return &build.Installer{Remake: remake}
+	return &build.Installer{Remake: remake, Pinned: p.Pinned}
 }
 
 // listFiles records the files that every host gets.
@@ -185,7 +184,7 @@ func (d *Deployment) staticAgent(ctx context.Context, platform clusters.Platform
 // connect copies the programs to every host, starts the agents with further arguments, and connects to them.
 func (d *Deployment) connect(ctx context.Context, args ...string) error {
 	var attach func() (io.ReadWriteCloser, error)
-	if shared := sharedagent.From(ctx); shared != nil && d.Cluster.Kind() == "local" && d.plan.AgentBinary == "" {
+	if shared := d.plan.Agent; shared != nil && d.Cluster.Kind() == "local" && d.plan.AgentBinary == "" {
 		attach = func() (io.ReadWriteCloser, error) { return shared.Attach(args...) }
 		d.omitAgentFile()
 	}

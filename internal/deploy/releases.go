@@ -64,7 +64,7 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 	}
 	r.installed[""] = first
 	for i, name := range names {
-		system, err := d.plan.MakeRelease(ctx, name)
+		system, err := d.plan.MakeRelease(name)(ctx, clusters.Platform{})
 		if err != nil {
 			return fmt.Errorf("prepare the release %s: %w", name, err)
 		}
@@ -85,9 +85,7 @@ func (d *Deployment) installReleases(ctx context.Context) error {
 		for i := range files {
 			files[i].Name = path.Join(release.dir, files[i].Name)
 		}
-		installer := d.plan.newInstaller(func(ctx context.Context) (systems.System, error) {
-			return d.plan.MakeRelease(ctx, name)
-		})
+		installer := d.plan.newInstaller(d.plan.MakeRelease(name))
 		if err := d.everyNode(ctx, func(ctx context.Context, node string) error {
 			return installer.CopyTo(ctx, d.Cluster.Host(node), files)
 		}); err != nil {

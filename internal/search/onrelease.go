@@ -61,7 +61,7 @@ func OnRelease(ctx context.Context, runner trial.Runner, run rundir.Directory, o
 	failed.Test = test
 	// The runs below are removed, so the link to the latest run must point to the failed one afterwards.
 	defer rundir.LinkLatest(test.Plan.Runs, string(run))
-	ctx, end := runner.Begin(ctx, &test.Plan)
+	runner, end := runner.Begin(&test.Plan)
 	defer end()
 	s := newSearch(runner, Options{Plan: test.Plan, Out: out})
 	s.subject.Described.WorkingCopy = facts.WorkingCopy

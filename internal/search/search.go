@@ -139,7 +139,7 @@ func Run(ctx context.Context, runner trial.Runner, o Options) (*results.Explorat
 	if _, known := rules.Named(o.Rule); o.Rule != "" && !known {
 		return nil, plans.InvalidValue("rule", o.Rule, "a rule of checker rules --list")
 	}
-	ctx, end := runner.Begin(ctx, &o.Plan)
+	runner, end := runner.Begin(&o.Plan)
 	defer end()
 	if o.onlyRules != nil {
 		o.Plan = planOfRules(o.Plan)

@@ -22,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
@@ -36,17 +35,21 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// built has the programs that this process has built, by what they were built from. A search tests one version of the
-// source, even if the user edits it meanwhile.
-var built = struct {
-	sync.Mutex
+// A Builder builds each simulator once, so that a search tests one version of the source even if the user edits it
+// meanwhile. The zero value is ready for use, and it is safe for concurrent use.
+type Builder struct {
+	// Delve is the path of that debugger, if the programs are built for it and each job runs under it on the terminal.
+	// Only one job may then run at a time.
+	Delve string
+
+	mu sync.Mutex
+	// programs has the programs by the names of their inputs.
 	programs map[string]*Program
-	delve    string // see UseDelve
-}{programs: make(map[string]*Program)}
+}
 
 // Input is what a simulation is built from.
 type Input struct {
-	// Name identifies the input in this process, which builds it once.
+	// Name identifies the input for its [Builder].
 	Name string
 	// Source returns the program of the nodes. It may download that.
 	Source func(context.Context) (systems.Source, error)
@@ -65,10 +68,9 @@ type Input struct {
 // InputOfFile returns the input of a system file. The simulation gets the build tags of the real program.
 func InputOfFile(spec *command.Spec) Input {
 	source := systems.Source{Dir: spec.Directory, Package: spec.Package, Tags: buildTags(spec.Install)}
-	version := workcopy.BuildKey(spec.Directory)
 	flags := secrets.Rewrite(spec.BuildFlags, secrets.Expand)
 	return Input{
-		Name:    fmt.Sprintf("%q %q %q %q %t", version, source, spec.Packages, flags, spec.UsesGRPC()),
+		Name:    fmt.Sprintf("%q %q %q %t", source, spec.Packages, flags, spec.UsesGRPC()),
 		Helpers: spec.Packages, Flags: flags, CallsGRPC: spec.UsesGRPC(),
 		Source: func(context.Context) (systems.Source, error) { return source, nil },
 	}
@@ -83,19 +85,22 @@ const (
 )
 
 // Build returns the simulation of an input. It tells a person on progress what it does, unless that is nil.
-func Build(ctx context.Context, input Input, progress io.Writer) (*Program, error) {
+func (b *Builder) Build(ctx context.Context, input Input, progress io.Writer) (*Program, error) {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" && runtime.GOARCH != "arm64" {
 		return nil, fmt.Errorf("whole programs run in virtual time only on Linux for amd64 and arm64, not on %s for %s",
 			runtime.GOOS, runtime.GOARCH)
 	}
-	built.Lock()
-	defer built.Unlock()
-	if p := built.programs[input.Name]; p != nil {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.programs == nil {
+		b.programs = make(map[string]*Program)
+	}
+	if p := b.programs[input.Name]; p != nil {
 		return p, nil
 	}
 	if path := os.Getenv(BuiltVariable); path != "" {
-		built.programs[input.Name] = &Program{path: path, Limits: lines(os.Getenv(LimitsVariable))}
-		return built.programs[input.Name], nil
+		b.programs[input.Name] = &Program{path: path, Limits: lines(os.Getenv(LimitsVariable))}
+		return b.programs[input.Name], nil
 	}
 	parts, err := input.resolve(ctx)
 	if err != nil {
@@ -110,11 +115,11 @@ func Build(ctx context.Context, input Input, progress io.Writer) (*Program, erro
 		return nil, fmt.Errorf("make a directory for the build: %w", err)
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
-	p := &Program{delve: built.delve}
+	p := &Program{delve: b.Delve}
 	if err := p.build(ctx, parts, buildcache.Cache(cache), work.Path, cmp.Or(progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
-	built.programs[input.Name] = p
+	b.programs[input.Name] = p
 	return p, nil
 }
 

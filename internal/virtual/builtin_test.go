@@ -15,7 +15,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -32,10 +31,10 @@ func builtInPlan(t *testing.T, system string) harness.Plan {
 // runTwice runs a plan in a new simulator, and again in the same one. Both must be valid, with the same history.
 func runTwice(t *testing.T, plan harness.Plan) {
 	t.Helper()
-	defer virtual.EndSimulators()
+	defer session.EndSimulators()
 	var histories [2][]byte
 	for i := range histories {
-		result, err := harness.RunOptions{Out: io.Discard, OmitReports: true}.Run(t.Context(), plan)
+		result, err := harness.RunOptions{Session: session, Out: io.Discard, OmitReports: true}.Run(t.Context(), plan)
 		if err != nil || result.Judgement.Status != harness.StatusValid {
 			t.Fatalf("%+v, %v", result.Judgement, err)
 		}
@@ -132,7 +131,7 @@ func TestTheNodesOfLibrariesAreValidWithTheirHabits(t *testing.T) {
 			plan.TimeLimit = time.Minute
 			plan.Nemesis = []string{"term", "remove", "transfer"}
 			plan.Settings = append(strings.Fields(c.habits), shared...)
-			result, err := harness.RunOptions{Out: io.Discard, OmitReports: true}.Run(t.Context(), plan)
+			result, err := harness.RunOptions{Session: session, Out: io.Discard, OmitReports: true}.Run(t.Context(), plan)
 			if err != nil || result.Judgement.Status != harness.StatusValid {
 				t.Fatalf("%+v, %v", result.Judgement, err)
 			}
@@ -161,7 +160,7 @@ func TestALibraryFormsOneClusterAfterFaultsOfItsFirstStart(t *testing.T) {
 	plan.Nodes = 3
 	plan.TimeLimit = 10 * time.Second
 	plan.Settings = []string{"raft-node=true"}
-	result, err := harness.RunOptions{Out: io.Discard, OmitReports: true, Faults: &faults}.Run(t.Context(), plan)
+	result, err := harness.RunOptions{Session: session, Out: io.Discard, OmitReports: true, Faults: &faults}.Run(t.Context(), plan)
 	if err != nil || result.Judgement.Status != harness.StatusValid {
 		t.Fatalf("%+v, %v", result.Judgement, err)
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strings"
@@ -16,19 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
-
-// UseDelve makes this process build its programs for Delve, and run each job under it on the terminal. It must be
-// called before [Build], in a process that runs one job at a time.
-func UseDelve() error {
-	path, err := exec.LookPath("dlv")
-	if err != nil {
-		return fmt.Errorf("find Delve, which \"go install github.com/go-delve/delve/cmd/dlv@latest\" installs: %w", err)
-	}
-	built.Lock()
-	defer built.Unlock()
-	built.delve = path
-	return nil
-}
 
 // buildArgs returns the first arguments of the go command, which differ for Delve. Optimizations do not change a
 // history, since the turns of goroutines depend on their calls, and not on time.

@@ -3,7 +3,6 @@
 package virtual_test
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -103,7 +102,7 @@ func TestAClusterSurvivesHeldMessagesAndNewAddresses(t *testing.T) {
 		if err := os.WriteFile(plan.SystemFile, []byte(system+"peers-by-name: "+byName), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		judgement, report, err := runInSession(t, plan)
 		if err != nil || judgement.Status != want {
 			t.Fatalf("peers-by-name %s: %+v, %v", byName, judgement, err)
 		}

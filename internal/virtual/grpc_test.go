@@ -4,7 +4,6 @@ package virtual_test
 
 import (
 	"debug/buildinfo"
-	"io"
 	"os"
 	"regexp"
 	"testing"
@@ -12,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // protobufLibrariesOf returns the libraries for gRPC and compose files that the simulator of a file was built from.
@@ -38,7 +36,7 @@ func TestASimulationWithoutGRPCCompilesNoneOfItsLibraries(t *testing.T) {
 
 func TestGRPCCallsRepeatInVirtualTime(t *testing.T) {
 	testenv.Nightly(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	const file = "testdata/grpc/store.yaml"
 	if found := protobufLibrariesOf(t, file); len(found) != 3 {
 		t.Errorf("the simulator has %q, want connect, protocompile and protobuf", found)
@@ -52,7 +50,7 @@ func TestGRPCCallsRepeatInVirtualTime(t *testing.T) {
 		plan.TimeLimit = 10 * time.Second
 		plan.Nemesis = []string{"pause"}
 		plan.Settings = []string{setting}
-		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		judgement, report, err := runInSession(t, plan)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,7 +1,6 @@
 package virtual_test
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,13 +10,12 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	// run returns the history, followed by the log of the server, which uses what Go 1.27 has added.
 	run := func(setting string) (*harness.Judgement, string) {
 		plan := virtualPlan(t, "testdata/lines/lines.yaml")
@@ -28,7 +26,7 @@ func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
 		plan.TimeLimit = 5 * time.Second
 		plan.Nemesis = []string{"pause"}
 		plan.Settings = []string{setting}
-		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		judgement, report, err := runInSession(t, plan)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,14 +60,14 @@ func TestHelpersInGoRunInsideTheSimulation(t *testing.T) {
 
 func TestAClientProgramDoesNotWaitForTheInputOfAnother(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	plan := virtualPlan(t, "testdata/lines/lines.yaml")
 	plan.Seed = 1
 	plan.Nodes = 1
 	plan.Rate = 5
 	plan.TimeLimit = 10 * time.Second
 	plan.Nemesis = []string{"none"}
-	_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+	_, report, err := runInSession(t, plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,13 +86,13 @@ func TestAClientProgramDoesNotWaitForTheInputOfAnother(t *testing.T) {
 
 func TestAStopCommandEndsASimulatedNode(t *testing.T) {
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	plan := virtualPlan(t, "testdata/lines/lines.yaml")
 	plan.Nodes = 1
 	plan.Rate = 20
 	plan.TimeLimit = 3 * time.Second
 	faults := &schedule.Schedule{Steps: []schedule.Step{{At: time.Second, Duration: time.Second, Fault: "term", Target: "n1"}}}
-	result, err := harness.RunOptions{Faults: faults, OmitReports: true}.Run(t.Context(), plan)
+	result, err := harness.RunOptions{Session: session, Faults: faults, OmitReports: true}.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@
 package virtual_test
 
 import (
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -12,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -66,7 +64,7 @@ func answersOfTheSimulation(t *testing.T) []string {
 	if err := (schedule.Schedule{Steps: steps}).Save(plan.Schedule); err != nil {
 		t.Fatal(err)
 	}
-	judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+	judgement, report, err := runInSession(t, plan)
 	if err != nil {
 		t.Fatal(err)
 	}

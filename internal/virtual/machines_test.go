@@ -35,7 +35,7 @@ func withRestart(t *testing.T, plan harness.Plan, nodes int) (status harness.Sta
 	faults := schedule.Schedule{Steps: []schedule.Step{
 		{At: 3 * time.Second, Duration: time.Second, Fault: "kill", Target: target},
 	}}
-	options := harness.RunOptions{Out: io.Discard, Faults: &faults, OmitReports: true, OmitFailovers: true}
+	options := harness.RunOptions{Session: session, Out: io.Discard, Faults: &faults, OmitReports: true, OmitFailovers: true}
 	result, err := options.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@
 package virtual_test
 
 import (
-	"io"
 	"path/filepath"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/search/replay"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -31,14 +29,14 @@ func TestEveryChangeOfTheMembersTakesEffectAndRepeats(t *testing.T) {
 		{At: 20 * s, Duration: 2 * s, Fault: "churn"},
 	}
 	run := func() []histories.Event {
-		virtual.EndSimulators()
+		session.EndSimulators()
 		plan := virtualPlan(t, "../../docs/examples/raftnode.yaml")
 		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit = 1, 4, 20, 23*s
 		plan.Schedule = filepath.Join(t.TempDir(), "schedule.yaml")
 		if err := (schedule.Schedule{Steps: steps}).Save(plan.Schedule); err != nil {
 			t.Fatal(err)
 		}
-		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		judgement, report, err := runInSession(t, plan)
 		if err != nil || judgement.Status != harness.StatusValid {
 			t.Fatalf("%s, %v", judgement.Headline, err)
 		}

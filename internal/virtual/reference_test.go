@@ -14,12 +14,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func referencePlan(t *testing.T) harness.Plan {
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	plan := harness.DefaultPlan()
 	plan.Cluster, plan.Seed, plan.Runs = plans.Virtual, 1, t.TempDir()
 	return plan
@@ -50,7 +49,7 @@ func TestAFaultBeginsOnlyAtTheEventOfATraceThatItWaitsFor(t *testing.T) {
 			{Duration: time.Second, Fault: "pause", Target: schedule.Origin, When: &schedule.Trigger{Trace: event}},
 			{At: time.Second, Duration: 3 * time.Second, Fault: "kill", Target: schedule.Leader},
 		}}
-		result, err := harness.RunOptions{Faults: faults, OmitReports: true}.Run(t.Context(), plan)
+		result, err := harness.RunOptions{Session: session, Faults: faults, OmitReports: true}.Run(t.Context(), plan)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,7 +66,7 @@ func TestASearchPlaysOnlyTheScriptThatItIsGiven(t *testing.T) {
 	testenv.Slow(t)
 	const rule = "vote-for-newer-log"
 	o := search.Options{Plan: referencePlan(t), Budget: time.Hour, Tests: 2, Rule: rule}
-	found, err := search.Run(t.Context(), harness.Runner{}, o)
+	found, err := search.Run(t.Context(), harness.Runner{Session: session}, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +76,7 @@ func TestASearchPlaysOnlyTheScriptThatItIsGiven(t *testing.T) {
 	}
 	for name, want := range map[string]string{"late-voet": "checker rules --list", "one-change-at-a-time": "cannot run"} {
 		o.Rule = name
-		if _, err := search.Run(t.Context(), harness.Runner{}, o); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := search.Run(t.Context(), harness.Runner{Session: session}, o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)
 		}
 	}

@@ -3,7 +3,6 @@
 package virtual_test
 
 import (
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,7 +19,7 @@ import (
 
 func TestAFailureRepeatsAlthoughEarlierTestsChangeItsHistory(t *testing.T) {
 	testenv.Nightly(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	dir := t.TempDir() // The copy is a program of its own, whose simulators no other test has used.
 	if err := os.CopyFS(dir, os.DirFS("testdata/probe")); err != nil {
 		t.Fatal(err)
@@ -28,7 +27,7 @@ func TestAFailureRepeatsAlthoughEarlierTestsChangeItsHistory(t *testing.T) {
 	plan := virtualPlan(t, filepath.Join(dir, "probe.yaml"))
 	plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK, plan.Nemesis = 1, 50, 4*time.Second, 1, []string{"none"}
 	run := func() *reports.Run {
-		_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		_, report, err := runInSession(t, plan)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +43,7 @@ func TestAFailureRepeatsAlthoughEarlierTestsChangeItsHistory(t *testing.T) {
 
 	const inNewProcess = "the simulator is reused: false"
 	plan.Settings = []string{"then=reused"}
-	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 1})
+	result, err := search.Run(t.Context(), harness.Runner{Session: session}, search.Options{Plan: plan, Budget: time.Hour, Tests: 1})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/conform"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -60,7 +59,7 @@ func runSealed(t *testing.T, plan harness.Plan, more ...schedule.Step) (*harness
 		{At: s, Duration: s, Fault: "kill", Target: "n1", Lane: 1},
 		{At: 3 * s, Duration: s / 10, Fault: "term", Target: "n1", AfterRecovery: true},
 	}, more...)}
-	result, err := harness.RunOptions{Faults: faults, OmitReports: true}.Run(t.Context(), plan)
+	result, err := harness.RunOptions{Session: session, Faults: faults, OmitReports: true}.Run(t.Context(), plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -103,7 +102,7 @@ func TestASealedServerWorksFromItsFileInRealTime(t *testing.T) {
 
 func TestASealedServerWorksFromItsFileInVirtualTime(t *testing.T) {
 	testenv.Nightly(t)
-	t.Cleanup(virtual.EndSimulators)
+	t.Cleanup(session.EndSimulators)
 	plan := sealedPlan(t, plans.Virtual)
 	plan.Settings = []string{"delay=40s"} // longer than every default
 	plan.TimeLimit = 200 * time.Second

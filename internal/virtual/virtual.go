@@ -1,6 +1,6 @@
 // Package virtual runs an unchanged Go program as a cluster in virtual time.
 //
-// [Build] links the main package of a node with package simulator, and with its adapter unless a system file
+// [Builder.Build] links the main package of a node with package simulator, and with its adapter unless a system file
 // describes it. A process of the result is a simulator: it performs one [protocol.Job] after the other, and writes the
 // history and the logs that a real run would have. [Program.Run] gives a job to an idle simulator, unless earlier jobs
 // would change its history. Package rewrite separates the variables of the nodes, and package kernel is their operating
@@ -159,10 +159,10 @@ func (p *Program) put(s *simulator) bool {
 }
 
 // EndSimulators ends the idle simulators of all programs, so that the next job runs in a new process.
-func EndSimulators() {
-	built.Lock()
-	defer built.Unlock()
-	for _, p := range built.programs {
+func (b *Builder) EndSimulators() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, p := range b.programs {
 		p.endIdle()
 	}
 }

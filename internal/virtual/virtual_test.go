@@ -4,7 +4,6 @@ package virtual_test
 
 import (
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,6 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
+	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -56,7 +56,7 @@ func probe(t *testing.T, nodes int, then string, steps ...schedule.Step) (harnes
 			t.Fatal(err)
 		}
 	}
-	judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+	judgement, report, err := runInSession(t, plan)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,7 +119,7 @@ func TestANodeIsRestartedAfterAKnownExitWhileTheClusterStarts(t *testing.T) {
 	plan := virtualPlan(t, file)
 	plan.Nodes, plan.TimeLimit, plan.MinOK, plan.Nemesis = 1, time.Second, 1, []string{"none"}
 	plan.Settings = []string{"then=exit at the first start"}
-	judgement, _, err := harness.Run(t.Context(), plan, io.Discard, false)
+	judgement, _, err := runInSession(t, plan)
 	if err != nil || judgement.Status != harness.StatusValid {
 		t.Errorf("%s: %s, %v", judgement.Status, judgement.Headline, err)
 	}
@@ -169,7 +169,7 @@ func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 	history := func(seed uint64) replay.Record {
 		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 20*time.Second, 1
 		plan.Nemesis, plan.NemesisInterval = []string{"all"}, time.Second
-		_, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		_, report, err := runInSession(t, plan)
 		if err != nil || len(report.History) < 100 {
 			t.Fatalf("seed %d: %+v, %v", seed, report, err)
 		}
@@ -180,7 +180,7 @@ func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 	}
 	first := make(map[uint64]replay.Record)
 	for seed := uint64(1); seed <= seeds; seed++ {
-		virtual.EndSimulators()
+		session.EndSimulators()
 		first[seed] = history(seed)
 		if slices.Equal(first[seed], first[seed-1]) {
 			t.Errorf("seed %d gave the history of the one before", seed)
@@ -210,14 +210,14 @@ func TestTheExampleIsValidOnlyIfItSyncs(t *testing.T) {
 	plan.Nemesis, plan.RecoveryLimit = []string{"partition", "packet", "pause", "kill", "power-failure"}, time.Minute
 	plan.ServeWithin = "none"
 	plan.Seed = 1
-	judgement, _, err := harness.Run(t.Context(), plan, io.Discard, false)
+	judgement, _, err := runInSession(t, plan)
 	if err != nil || judgement.Status != harness.StatusValid {
 		t.Fatalf("%+v, %v", judgement, err)
 	}
 
 	plan = virtualPlan(t, example)
 	plan.Settings, plan.Nemesis, plan.Nodes = []string{"sync=false"}, []string{"power-failure"}, 3
-	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
+	result, err := search.Run(t.Context(), harness.Runner{Session: session}, search.Options{Plan: plan, Budget: time.Hour, Tests: 50, Shrink: 2 * time.Second})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("without syncs: %+v, %v", result, err)
 	}
@@ -236,7 +236,7 @@ func TestAFailureThatDependsOnAnAddressShowsItsFirstDifference(t *testing.T) {
 	testenv.Nightly(t)
 	plan := virtualPlan(t, "testdata/probe/probe.yaml")
 	plan.Nodes, plan.Nemesis, plan.Settings = 1, []string{"none"}, []string{"then=address"}
-	result, err := search.Run(t.Context(), harness.Runner{}, search.Options{Plan: plan, Budget: time.Hour, Tests: 5})
+	result, err := search.Run(t.Context(), harness.Runner{Session: session}, search.Options{Plan: plan, Budget: time.Hour, Tests: 5})
 	if err != nil || len(result.Failures) == 0 {
 		t.Fatalf("%+v, %v", result, err)
 	}
@@ -270,7 +270,7 @@ func TestTheLeaderIsFoundWithoutAStatus(t *testing.T) {
 			schedule.Schedule{Steps: steps}.Save(plan.Schedule)); err != nil {
 			t.Fatal(err)
 		}
-		judgement, report, err := harness.Run(t.Context(), plan, io.Discard, false)
+		judgement, report, err := runInSession(t, plan)
 		if err != nil || judgement.Status != harness.StatusValid {
 			t.Fatalf("%s: %+v, %v", source, judgement, err)
 		}
@@ -314,4 +314,12 @@ func TestWhatCannotBeSimulatedIsRejectedBeforeABuild(t *testing.T) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}
+}
+
+// session lets the tests share their simulators, because even finding one in the cache takes a second.
+var session = new(harness.Session)
+
+func runInSession(t *testing.T, plan harness.Plan) (*harness.Judgement, *reports.Run, error) {
+	result, err := harness.RunOptions{Session: session}.Run(t.Context(), plan)
+	return result.Judgement, result.Report, err
 }

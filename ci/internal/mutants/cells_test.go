@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/virtual"
 )
 
 // mutantOfCell has, for each cell that a short search plays first, a mutant that the script of the cell must find.
@@ -64,7 +63,6 @@ func enterSource(t *testing.T, dir string) []Mutant {
 		t.Fatal(err)
 	}
 	t.Chdir(source)
-	t.Cleanup(virtual.EndSimulators)
 	return corpus
 }
 

@@ -57,12 +57,12 @@ func TestTheStateCoversADirectoryThatReplacesADependency(t *testing.T) {
 	fork := filepath.Join(newRepository(t), "raft")
 	write(t, dir, "go.mod", fmt.Sprintf("%sreplace x.org/log => %q\n", requiresLog, fork))
 	runGit(t, root, "commit", "--quiet", "--all", "--message=replace")
-	before := read(t, dir, false)
+	before := read(t, dir)
 	if before.Modified || !strings.Contains(before.String(), "x.org/log from "+fork+" at ") {
 		t.Errorf("with a committed fork: %#v", before)
 	}
 	write(t, fork, "raft.go", "package changed\n")
-	if after := read(t, dir, false); !after.Modified || after.Digest == before.Digest {
+	if after := read(t, dir); !after.Modified || after.Digest == before.Digest {
 		t.Errorf("with an edited fork: %#v", after)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
 )
@@ -56,22 +55,8 @@ func (s State) describeCommit() string {
 	return fmt.Sprintf("%s at %.12s", s.Directory, s.Commit)
 }
 
-// known has what this process has read.
-var known = struct {
-	sync.Mutex
-	states  map[string]State // by directory
-	changes int
-}{states: make(map[string]State)}
-
-// Read returns the state of a working copy. With reuse it returns the state that it has read last, because a search
-// tests one version of the source, even if the user edits it meanwhile.
-func Read(ctx context.Context, dir string, reuse bool) (State, error) {
-	known.Lock()
-	defer known.Unlock()
-	before, wasRead := known.states[dir]
-	if wasRead && reuse {
-		return before, nil
-	}
+// Read returns the present state of a working copy.
+func Read(ctx context.Context, dir string) (State, error) {
 	state, err := stateOf(ctx, dir)
 	if err != nil {
 		return State{}, err
@@ -79,14 +64,7 @@ func Read(ctx context.Context, dir string, reuse bool) (State, error) {
 	if err := state.addReplaced(ctx); err != nil {
 		return State{}, err
 	}
-	if err := ctx.Err(); err != nil {
-		return State{}, err
-	}
-	if wasRead && state != before {
-		known.changes++
-	}
-	known.states[dir] = state
-	return state, nil
+	return state, ctx.Err()
 }
 
 // stateOf returns the state of one directory.
@@ -138,24 +116,6 @@ func replacedOutside(ctx context.Context, root string) map[string]string {
 		}
 	}
 	return outside
-}
-
-// BuildKey returns a key under which this process may keep what it has built from a version. That of a working copy
-// changes when [Read] finds a change, and with [NoteChange].
-func BuildKey(version string) string {
-	if !Is(version) {
-		return version
-	}
-	known.Lock()
-	defer known.Unlock()
-	return fmt.Sprint(version, " ", known.changes)
-}
-
-// NoteChange says that this process has replaced the source in a directory, so that no earlier build is reused.
-func NoteChange() {
-	known.Lock()
-	defer known.Unlock()
-	known.changes++
 }
 
 // sourceExtensions are those of the files from which Go builds. Other untracked files, such as the results of earlier

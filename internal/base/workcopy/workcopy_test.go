@@ -42,9 +42,9 @@ func newRepository(t *testing.T) string {
 	return root
 }
 
-func read(t *testing.T, dir string, reuse bool) State {
+func read(t *testing.T, dir string) State {
 	t.Helper()
-	state, err := Read(t.Context(), dir, reuse)
+	state, err := Read(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +58,7 @@ func TestOnlyChangesOfTrackedFilesAndNewSourceModifyAWorkingCopy(t *testing.T) {
 	} {
 		root := newRepository(t)
 		write(t, root, file, "package changed\n")
-		state := read(t, filepath.Join(root, "raft"), false)
+		state := read(t, filepath.Join(root, "raft"))
 		if state.Modified != modified || state.Commit != runGit(t, root, "rev-parse", "HEAD") || state.Checkout != root ||
 			strings.HasSuffix(state.String(), " with changes") != modified {
 			t.Errorf("%s: %+v", file, state)
@@ -69,7 +69,7 @@ func TestOnlyChangesOfTrackedFilesAndNewSourceModifyAWorkingCopy(t *testing.T) {
 func TestACopyThatGitDoesNotTrackHasNoCommit(t *testing.T) {
 	for _, dir := range []string{t.TempDir(), filepath.Join(newRepository(t), "copy")} {
 		write(t, dir, "go.mod", "module example.org/raft\n")
-		if state := read(t, dir, false); state.Commit != "" || state.Digest == "" || state.GitError != "" {
+		if state := read(t, dir); state.Commit != "" || state.Digest == "" || state.GitError != "" {
 			t.Errorf("%+v", state)
 		}
 	}
@@ -81,25 +81,8 @@ func TestACheckoutThatGitRefusesIsNotSaidToHaveNoCommit(t *testing.T) {
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	t.Setenv("GIT_CONFIG_NOSYSTEM", "1")
 	t.Setenv("GIT_CONFIG_COUNT", "0")
-	if text := read(t, dir, false).String(); !strings.Contains(text, "safe.directory") || strings.Contains(text, "no Git") {
+	if text := read(t, dir).String(); !strings.Contains(text, "safe.directory") || strings.Contains(text, "no Git") {
 		t.Error(text)
-	}
-}
-
-func TestABuildIsKeptUntilAChangeIsRead(t *testing.T) {
-	dir := filepath.Join(newRepository(t), "raft")
-	write(t, dir, "raft.go", "package raft // 1\n")
-	first := read(t, dir, false)
-	key := BuildKey(dir)
-	if read(t, dir, false) != first || BuildKey(dir) != key {
-		t.Error("an unchanged tree has another state")
-	}
-	write(t, dir, "raft.go", "package raft // 2\n")
-	if read(t, dir, true) != first || BuildKey(dir) != key {
-		t.Error("a search has noticed an edit")
-	}
-	if read(t, dir, false) == first || BuildKey(dir) == key {
-		t.Error("a new run has not noticed an edit")
 	}
 }
 

@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -145,8 +144,6 @@ func Run(ctx context.Context, o Options) (result *Result, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, tree.remove()) }()
-	ctx, stopAgent := sharedagent.With(ctx)
-	defer stopAgent()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	budget := &budgetClock{end: time.Now().Add(o.Budget), buildTime: o.BuildTime}

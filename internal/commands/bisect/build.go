@@ -123,7 +123,7 @@ func (b *builder) buildOnce(ctx context.Context, choice fileChoice) (err error) 
 	if err := b.tree.handOver(ctx); err != nil {
 		return err
 	}
-	_, err = harness.Describe(ctx, b.inTree(b.failure.Test).Plan)
+	_, err = harness.RunOptions{Session: b.tree.session}.Describe(ctx, b.inTree(b.failure.Test).Plan)
 	return err
 }
 

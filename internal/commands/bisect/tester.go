@@ -53,8 +53,7 @@ func newTester(f *failure, tree *workTree, budget *budgetClock) *tester {
 		budget:  budget,
 		failure: f, tree: tree, toTree: move{f.checkout, tree.root},
 		subject: &subject.Subject{
-			Runner: harness.Runner{},
-			Plan:   harness.Plan{Seed: plans.NewSeed()}, Shard: 1, Shards: 1, Timing: subject.TimingOf(f.Plan.Cluster),
+			Plan: harness.Plan{Seed: plans.NewSeed()}, Shard: 1, Shards: 1, Timing: subject.TimingOf(f.Plan.Cluster),
 		},
 		choice:   make(map[string]fileChoice),
 		repeated: []trial.Test{f.Test},
@@ -92,6 +91,7 @@ func (t *tester) test(ctx context.Context, commit string, counts *tally, isDone 
 	if err := t.tree.switchTo(ctx, commit); err != nil {
 		return t.cannot("cannot be checked out", err)
 	}
+	t.subject.Runner = harness.Runner{Session: t.tree.session}
 	choices := t.choices()
 	if chosen, wasTested := t.choice[commit]; wasTested {
 		choices = []fileChoice{chosen}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/self"
@@ -30,6 +31,8 @@ type workTree struct {
 	// below the real one, so that a relative path which leaves the repository still has a place.
 	mirror string
 	root   string
+	// session has the builds of the present commit.
+	session *harness.Session
 	// notes say what does not come from the commits.
 	notes []string
 }
@@ -43,7 +46,10 @@ func newWorkTree(repository string) (*workTree, error) {
 	if err != nil {
 		return nil, fmt.Errorf("make a work tree: %w", err)
 	}
-	w := &workTree{repository: repository, temporary: temporary, mirror: filepath.Join(temporary.Path, "tree")}
+	w := &workTree{
+		repository: repository, temporary: temporary, mirror: filepath.Join(temporary.Path, "tree"),
+		session: new(harness.Session),
+	}
 	w.root = w.mirrored(repository)
 	return w, nil
 }
@@ -53,11 +59,15 @@ func (w *workTree) mirrored(path string) string {
 	return filepath.Join(w.mirror, strings.TrimPrefix(path, filepath.VolumeName(path)))
 }
 
-func (w *workTree) remove() error { return w.temporary.Remove() }
+func (w *workTree) remove() error {
+	w.session.Close()
+	return w.temporary.Remove()
+}
 
 // switchTo makes the work tree a fresh checkout of a commit.
 func (w *workTree) switchTo(ctx context.Context, commit string) error {
-	workcopy.NoteChange()
+	w.session.Close()
+	w.session = harness.NewSearchSession()
 	return w.checkOut(ctx, w.repository, commit)
 }
 

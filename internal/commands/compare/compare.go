@@ -45,6 +45,8 @@ type Options struct {
 type comparer struct {
 	Options
 	out io.Writer
+	// session has the builds for the runs. Each search has a session of its own.
+	session *harness.Session
 	// plans has a plan for each system, in the order of result.Systems.
 	plans  []harness.Plan
 	result *results.Comparison
@@ -61,9 +63,11 @@ func Run(ctx context.Context, o Options, out io.Writer) (*results.Comparison, ha
 		return nil, harness.StatusUsage, err
 	}
 	seed := cmp.Or(o.Plan.Seed, plans.NewSeed())
+	session := new(harness.Session)
+	defer session.Close()
 	c := &comparer{
 		Options: o, out: out, plans: compared, measured: make([][][]checkers.Result, len(compared)),
-		schedules: make(map[uint64]string),
+		schedules: make(map[uint64]string), session: session,
 		result: &results.Comparison{
 			Command: fmt.Sprintf("%s --seed %d", o.Command, seed), Workloads: o.workloads(), Started: time.Now().UTC(),
 		},
@@ -153,10 +157,11 @@ func (c *comparer) equalize(ctx context.Context) (first int, err error) {
 
 // traitsOf builds a system for its kind of cluster. Virtual time needs another program than real processes do.
 func (c *comparer) traitsOf(ctx context.Context, plan *harness.Plan) (harness.Traits, error) {
+	options := harness.RunOptions{Session: c.session, Out: c.out}
 	if plan.Cluster != plans.Virtual {
-		return harness.TraitsOf(ctx, plan)
+		return options.TraitsOf(ctx, plan)
 	}
-	described, err := harness.RunOptions{Out: c.out}.Describe(ctx, *plan)
+	described, err := options.Describe(ctx, *plan)
 	return described.Traits, err
 }
 
@@ -165,10 +170,11 @@ func (c *comparer) runOnce(ctx context.Context, i int, plan harness.Plan) (harne
 	system := &c.result.Systems[i]
 	fmt.Fprintf(c.out, "\n== %s, %s, seed %d\n", system.Name, plan.Workload, plan.Seed)
 	plan.Schedule = cmp.Or(plan.Schedule, c.schedules[plan.Seed])
-	judgement, report, err := harness.Run(ctx, plan, c.out, false)
+	result, err := harness.RunOptions{Session: c.session, Out: c.out}.Run(ctx, plan)
 	if err != nil {
 		return harness.StatusFailed, &SystemError{System: system.System, Err: err}
 	}
+	judgement, report := result.Judgement, result.Report
 	if generated := harness.Directory(report.Dir).Schedule(); plan.Schedule == "" && files.Exists(generated) {
 		c.schedules[plan.Seed] = generated
 	}

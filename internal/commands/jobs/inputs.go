@@ -174,7 +174,7 @@ func (j *Job) addPrograms(ctx context.Context, plan *harness.Plan) error {
 
 // addSimulator adds the program that runs a plan in virtual time, because the pods have no compiler.
 func (j *Job) addSimulator(ctx context.Context, plan *harness.Plan) error {
-	path, limits, err := harness.RunOptions{Out: j.Out}.BuildSimulator(ctx, *plan)
+	path, limits, err := harness.RunOptions{Session: &j.builds, Out: j.Out}.BuildSimulator(ctx, *plan)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
@@ -36,6 +37,8 @@ type Job struct {
 	secrets   map[string]string // values by the workers' variables; empty if this machine lacks one
 	// origins has the system files as they were when the Job began.
 	origins []*command.Origin
+	// builds keeps the simulator of the workers in the cache. It starts no process, so it need not be closed.
+	builds harness.Session
 }
 
 const (

@@ -22,8 +22,8 @@ func TestAssertionsThatNoRunReachedAreListed(t *testing.T) {
 		w := newWorld(t, always("valid"))
 		_, dir := w.night(t.Context(), "tests: [{systems: [raftnode], faults: [none], repetitions: 2}]\n", func(o *Options) {
 			run, first := o.Run, true
-			o.Run = func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
-				result, err := run(ctx, plan)
+			o.Run = func(ctx context.Context, plan harness.Plan, newID func() string) (results.NightRun, error) {
+				result, err := run(ctx, plan, newID)
 				made := harness.Directory(filepath.Join(plan.Runs, result.Path))
 				output := assertion("never", "false") + assertion("once", "false")
 				if first {

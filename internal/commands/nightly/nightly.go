@@ -28,7 +28,10 @@ import (
 )
 
 // Runner runs one plan and returns the result. An error means that the run could not be recorded.
-type Runner func(ctx context.Context, plan harness.Plan) (results.NightRun, error)
+//
+// newID chooses an ID for the run and records it, so that the night never takes the run of another night with the same
+// name and seed.
+type Runner func(ctx context.Context, plan harness.Plan, newID func() string) (results.NightRun, error)
 
 // Options configure a nightly run.
 type Options struct {

@@ -44,7 +44,7 @@ func always(verdict string) func(harness.Plan, int) string {
 }
 
 // run takes the time limit of the plan, and writes the files of a run directory that nightly runs read.
-func (w *world) run(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
+func (w *world) run(ctx context.Context, plan harness.Plan, _ func() string) (results.NightRun, error) {
 	w.mu.Lock()
 	w.count[plan.Name]++
 	nth := w.count[plan.Name]
@@ -319,11 +319,11 @@ func (w *world) killed() *results.NightRun {
 	w.t.Helper()
 	var record []byte // during the run
 	n, dir := w.night(w.t.Context(), "repeat: 0\n"+oneTest, func(o *Options) {
-		o.Run = func(ctx context.Context, plan harness.Plan) (run results.NightRun, err error) {
+		o.Run = func(ctx context.Context, plan harness.Plan, newID func() string) (run results.NightRun, err error) {
 			if record, err = os.ReadFile(filepath.Join(w.runs, nightsDir, "20000101T000000Z", recordFile)); err != nil {
 				w.t.Error(err)
 			}
-			return w.run(ctx, plan)
+			return w.run(ctx, plan, newID)
 		}
 	})
 	run := n.Tests[0].Run
@@ -349,9 +349,9 @@ func TestTheSummaryOfANightIsNotValidBeforeItsEnd(t *testing.T) {
 			}
 		}
 		w.night(t.Context(), many, func(o *Options) {
-			o.Run = func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
+			o.Run = func(ctx context.Context, plan harness.Plan, newID func() string) (results.NightRun, error) {
 				wantSign("?")
-				return w.run(ctx, plan)
+				return w.run(ctx, plan, newID)
 			}
 		})
 		wantSign("✓")
@@ -407,8 +407,8 @@ func TestASlowdownIsReportedAfterTwoNightlyRuns(t *testing.T) {
 		w := newWorld(t, always("valid"))
 		factor := 1.0
 		slowed := func(o *Options) {
-			o.Run = func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
-				run, err := w.run(ctx, plan)
+			o.Run = func(ctx context.Context, plan harness.Plan, newID func() string) (results.NightRun, error) {
+				run, err := w.run(ctx, plan, newID)
 				run.PerSec *= factor
 				return run, err
 			}

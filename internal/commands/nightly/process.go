@@ -25,11 +25,8 @@ const slack = 5 * time.Minute
 // Process returns a runner that starts `checker run` for each plan. So each run has its own memory
 // limit for checkers, and a crash affects no other run.
 func Process(checker string) Runner {
-	return func(ctx context.Context, plan harness.Plan) (results.NightRun, error) {
-		var id string
-		if newID, isOfNight := ctx.Value(newIDKey{}).(func() string); isOfNight {
-			id = newID()
-		}
+	return func(ctx context.Context, plan harness.Plan, newID func() string) (results.NightRun, error) {
+		id := newID()
 		own := results.Made{ID: id, Name: plan.Name, Seed: plan.Seed, Started: time.Now()}
 		c := call{checker: checker, plan: plan, runID: id}
 		// An interruption ends the run early, with a verdict. Only a run that hangs is killed.
@@ -42,10 +39,6 @@ func Process(checker string) Runner {
 		return result, nil
 	}
 }
-
-// newIDKey is the key of a function in the context of a [Runner]. It chooses an ID for the run and records it, so that
-// the night never takes the run of another night with the same name and seed.
-type newIDKey struct{}
 
 // A call is a command of the checker in a process of its own, which ends with the night.
 type call struct {

@@ -28,7 +28,7 @@ func planIn(runs string) harness.Plan {
 }
 
 func TestARunWithoutAVerdictIsAFailureWithItsOutput(t *testing.T) {
-	_, err := Process(program(t, "echo panic: out of memory >&2; exit 2"))(t.Context(), planIn(t.TempDir()))
+	_, err := Process(program(t, "echo panic: out of memory >&2; exit 2"))(t.Context(), planIn(t.TempDir()), func() string { return "x" })
 	if err == nil || !strings.Contains(err.Error(), "exit status 2") || !strings.Contains(err.Error(), "panic: out of memory") {
 		t.Error(err)
 	}
@@ -45,7 +45,7 @@ grep -q '^seed: 7$' "$3" || exit 66
 dir='`+runs+`/some-test/1'
 mkdir -p "$dir"
 echo '{"id": "x", "seed": 7, "started": "2999-01-01T00:00:00Z", "verdict": "valid"}' >"$dir/digest.json"
-`))(t.Context(), planIn(runs))
+`))(t.Context(), planIn(runs), func() string { return "x" })
 	if err != nil || run.Path != "some-test/1" || run.ID != "x" || run.Verdict != "valid" {
 		t.Errorf("%+v, %v", run, err)
 	}

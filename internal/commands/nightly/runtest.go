@@ -194,7 +194,7 @@ func (j *job) runPlan(ctx context.Context, plan harness.Plan) results.NightRun {
 		j.updateRun(index, results.NightRun{ID: id})
 		return id
 	}
-	run, err := j.Run(context.WithValue(ctx, newIDKey{}, newID), plan)
+	run, err := j.Run(ctx, plan, newID)
 	if err != nil {
 		run.Digest = rundir.Digest{
 			ID: run.ID, Name: plan.Name, Started: started, Ended: time.Now(), Seed: plan.Seed,

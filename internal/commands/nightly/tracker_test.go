@@ -106,7 +106,7 @@ func (b *buggy) writeRun(plan harness.Plan, verdict string) harness.Directory {
 }
 
 // run passes, as the unchanged test of a failure does after most edits.
-func (b *buggy) run(_ context.Context, plan harness.Plan) (results.NightRun, error) {
+func (b *buggy) run(_ context.Context, plan harness.Plan, _ func() string) (results.NightRun, error) {
 	return *loadRun(b.writeRun(plan, "valid")), nil
 }
 

@@ -1,7 +1,6 @@
 package build
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
@@ -13,54 +12,52 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 )
 
-// PinnedPrefix begins the names of the temporary directories of [PinFiles].
+// PinnedPrefix begins the names of the temporary directories of [Pinned].
 const PinnedPrefix = "capsize-files-"
 
-// pinnedFiles has a copy of each file that a host has received.
-type pinnedFiles struct {
-	mu     sync.Mutex
-	dir    *scratch.Dir      // nil until the first copy
-	copies map[string]string // by the path of the original
+// Pinned has a copy of each file as the first host has received it, so that all later hosts get the same. A search
+// needs that, because the install command of another checker overwrites the programs. The zero value is empty, and it
+// is safe for concurrent use.
+type Pinned struct {
+	mu sync.Mutex
+	// dir is nil until the first copy.
+	dir *scratch.Dir
+	// copies has the path of each copy, by that of its original.
+	copies map[string]string
 }
 
-type pinnedKey struct{}
-
-// PinFiles returns a context in which every host gets a file as the first host has received it. A search needs that,
-// because the install command of another checker overwrites the programs. release removes the copies.
-func PinFiles(ctx context.Context) (pinning context.Context, release func()) {
-	pinned := &pinnedFiles{copies: make(map[string]string)}
-	return context.WithValue(ctx, pinnedKey{}, pinned), func() {
-		if pinned.dir != nil {
-			_ = pinned.dir.Remove() // the next search removes what remains
-		}
+// Remove removes the copies.
+func (p *Pinned) Remove() {
+	if p.dir != nil {
+		_ = p.dir.Remove() // The next search removes what remains.
 	}
 }
 
-// pinnedPath returns the file that hosts get for a path.
-func pinnedPath(ctx context.Context, path string) (string, error) {
-	pinned, pins := ctx.Value(pinnedKey{}).(*pinnedFiles)
-	checker, _ := os.Executable() // it is large, and no command changes it
-	if !pins || path == checker {
+// pathOf returns the file that hosts get for a path. That is the path itself if p is nil.
+func (p *Pinned) pathOf(path string) (string, error) {
+	checker, _ := os.Executable() // It is large, and no command changes it.
+	if p == nil || path == checker {
 		return path, nil
 	}
-	pinned.mu.Lock()
-	defer pinned.mu.Unlock()
-	if pinned.copies[path] == "" {
-		copied, err := pinned.copy(path)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.copies[path] == "" {
+		copied, err := p.copy(path)
 		if err != nil {
 			return "", fmt.Errorf("keep a copy of %s for the search: %w", path, err)
 		}
-		pinned.copies[path] = copied
+		p.copies[path] = copied
 	}
-	return pinned.copies[path], nil
+	return p.copies[path], nil
 }
 
-func (p *pinnedFiles) copy(path string) (copied string, err error) {
+func (p *Pinned) copy(path string) (copied string, err error) {
 	if p.dir == nil {
 		p.dir, err = scratch.New(os.TempDir(), PinnedPrefix)
 		if err != nil {
 			return "", err
 		}
+		p.copies = make(map[string]string)
 	}
 	original, err := os.Open(path)
 	if err != nil {

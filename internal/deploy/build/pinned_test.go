@@ -25,21 +25,21 @@ func (h *receivingHost) Put(_ context.Context, local, _ string, _ os.FileMode) (
 func TestOnlyASearchKeepsAProgramThatIsBuiltAgain(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "store")
 	var host receivingHost
-	install := func(ctx context.Context, built, want string) {
+	install := func(pinned *Pinned, built, want string) {
 		t.Helper()
 		if err := os.WriteFile(program, []byte(built), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		err := new(Installer).CopyTo(ctx, &host, []clusters.File{{Local: program, Name: "store"}})
+		err := (&Installer{Pinned: pinned}).CopyTo(t.Context(), &host, []clusters.File{{Local: program, Name: "store"}})
 		if err != nil || string(host.text) != want {
 			t.Errorf("the host has %q, want %q: %v", host.text, want, err)
 		}
 	}
-	search, release := PinFiles(t.Context())
+	search := new(Pinned)
 	install(search, "first", "first")
-	install(t.Context(), "second", "second")
+	install(nil, "second", "second")
 	install(search, "third", "first")
-	release()
+	search.Remove()
 	if _, err := os.Stat(host.path); err == nil {
 		t.Errorf("%s remains", host.path)
 	}

@@ -21,10 +21,15 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
+// MakeSystem returns a system with its programs for a platform, which is zero for that of this machine. It may build them.
+type MakeSystem func(context.Context, clusters.Platform) (systems.System, error)
+
 // Installer copies one list of files to hosts. It finds or builds the programs for each platform once.
 type Installer struct {
-	// Remake creates the system again, in a context of [clusters.WithTarget]. It may be nil.
-	Remake func(context.Context) (systems.System, error)
+	// Remake creates the system again, for hosts of another platform. It may be nil.
+	Remake MakeSystem
+	// Pinned is nil if hosts get the files as they are at that time.
+	Pinned *Pinned
 
 	mu    sync.Mutex
 	files map[clusters.Platform]func() ([]clusters.File, error)
@@ -47,7 +52,7 @@ func (b *Installer) CopyTo(ctx context.Context, host clusters.Host, files []clus
 				continue
 			}
 		}
-		local, err := pinnedPath(ctx, file.Local)
+		local, err := b.Pinned.pathOf(file.Local)
 		if err != nil {
 			return err
 		}
@@ -153,8 +158,7 @@ func (b *Installer) replace(ctx context.Context, file clusters.File, platform cl
 	case b.Remake == nil:
 		return "", errNoSource
 	}
-	ctx = clusters.WithTarget(ctx, platform)
-	system, err := b.Remake(ctx)
+	system, err := b.Remake(ctx, platform)
 	if err != nil {
 		return "", err
 	}

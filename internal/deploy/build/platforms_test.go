@@ -28,14 +28,15 @@ func TestProgramsOfASystemFitTheProcessorOfTheHost(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	fromSource := func(ctx context.Context) (systems.System, error) {
-		target, _ := clusters.Target(ctx)
+	fromSource := func(_ context.Context, target clusters.Platform) (systems.System, error) {
 		return example.System{Program: target.Arch}, nil
 	}
-	installed := func(context.Context) (systems.System, error) { return example.System{Program: "intel"}, nil }
+	installed := func(context.Context, clusters.Platform) (systems.System, error) {
+		return example.System{Program: "intel"}, nil
+	}
 	for _, c := range []struct {
 		files  string
-		remake func(context.Context) (systems.System, error)
+		remake MakeSystem
 		want   string
 	}{
 		{"script arm", nil, "[node from script node from arm] <nil>"},

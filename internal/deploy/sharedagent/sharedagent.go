@@ -6,7 +6,6 @@
 package sharedagent
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +26,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/programs"
 )
 
-// Agent starts its process for the first session. Its methods may be called concurrently.
+// Agent starts its process for the first session. The zero value is ready for use, and its methods may be called
+// concurrently.
 type Agent struct {
 	// PrefersThisProcess lets the sessions run without a process of the agent, unless the nodes would then inherit a
 	// secret. See [agent.ServeInProcess] for what they lack. It must be set before the first session.
@@ -43,20 +43,6 @@ type process struct {
 	*os.Process
 	sender *handover.Sender
 	stderr clusters.Tail
-}
-
-type key struct{}
-
-// With returns a context whose runs share an agent. The caller calls stop after these runs, which waits for its exit.
-func With(ctx context.Context) (shared context.Context, stop func()) {
-	a := &Agent{current: make(map[string]*process)}
-	return context.WithValue(ctx, key{}, a), a.stop
-}
-
-// From returns the agent of a context; nil if it has none.
-func From(ctx context.Context) *Agent {
-	a, _ := ctx.Value(key{}).(*Agent)
-	return a
 }
 
 // Attach begins a session in the agent with some further arguments. Closing it waits until the agent has healed.
@@ -76,6 +62,9 @@ func (a *Agent) Attach(args ...string) (io.ReadWriteCloser, error) {
 	next, err := a.start(args)
 	if err != nil {
 		return nil, fmt.Errorf("start the shared agent: %w", err)
+	}
+	if a.current == nil {
+		a.current = make(map[string]*process)
 	}
 	a.current[name] = next
 	return next.attach()
@@ -109,7 +98,8 @@ func (a *Agent) start(args []string) (*process, error) {
 	return p, nil
 }
 
-func (a *Agent) stop() {
+// Stop waits until the processes of the agent have exited. It must be called after the last session.
+func (a *Agent) Stop() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, last := range a.current {

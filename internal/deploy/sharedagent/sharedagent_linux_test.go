@@ -32,9 +32,9 @@ type node struct {
 }
 
 func newAgent(t *testing.T) *Agent {
-	ctx, stop := With(t.Context())
-	t.Cleanup(stop)
-	return From(ctx)
+	a := new(Agent)
+	t.Cleanup(a.Stop)
+	return a
 }
 
 func newNode(t *testing.T, a *Agent, says string) *node {
@@ -182,10 +182,10 @@ func TestALostAgentEndsItsNodesAndIsReplaced(t *testing.T) {
 }
 
 func TestNothingIsLeftAfterStop(t *testing.T) {
-	ctx, stop := With(t.Context())
-	n := newNode(t, From(ctx), "only")
+	a := new(Agent)
+	n := newNode(t, a, "only")
 	n.close()
-	stop()
+	a.Stop()
 	if runs(n.worker) || runs(n.keeper) {
 		t.Errorf("the agent runs: %t; its keeper runs: %t", runs(n.worker), runs(n.keeper))
 	}

@@ -105,8 +105,8 @@ func Run(
 	if err != nil {
 		return nil, err
 	}
+	runner, end := runner.Begin(&s.plan)
 	s.runner = runner
-	ctx, end := runner.Begin(ctx, &s.plan)
 	defer end()
 	if options.Budget > 0 {
 		var cancel context.CancelFunc

@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -29,7 +28,6 @@ import (
 func simulated(t *testing.T, workload string) (plans.Plan, rundir.Directory) {
 	t.Helper()
 	testenv.Slow(t)
-	t.Cleanup(virtual.EndSimulators)
 	plan := plans.Default()
 	plan.Cluster = plans.Virtual
 	plan.LinkDelay = 20 * time.Millisecond // Followers lag, so that local reads are stale.

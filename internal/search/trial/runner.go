@@ -17,9 +17,9 @@ import (
 // A Runner is a way to run tests, and all that a search knows about systems and clusters. Package harness has the one
 // for programs, and package simulation the one for a Go test. It must be safe for concurrent use.
 type Runner interface {
-	// Begin prepares what the tests of one search share, and lets the plan keep its system file. The tests run with the
-	// returned context, and end is called after the last one.
-	Begin(ctx context.Context, plan *plans.Plan) (shared context.Context, end func())
+	// Begin lets the plan keep its system file, and returns the runner for the tests of one search. That runner owns what
+	// these tests share, until end is called after the last one.
+	Begin(plan *plans.Plan) (begun Runner, end func())
 	// Describe builds the system of a plan, and reports the progress of that to out, which may be nil.
 	Describe(ctx context.Context, plan plans.Plan, out io.Writer) (Description, error)
 	// Validate returns a [plans.UsageError] if a test cannot run.

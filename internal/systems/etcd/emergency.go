@@ -26,7 +26,7 @@ const restoreTool = "etcd-restore"
 // restore follows https://etcd.io/docs/v3.6/op-guide/recovery/.
 func (s *System) restore() *systems.Restore {
 	r := &systems.Restore{Backup: s.backUp, Prepare: s.restoreData, KeepsRevisions: true}
-	find := func(ctx context.Context) (string, error) { return buildRestoreTool(ctx, s.version) }
+	find := func(ctx context.Context) (string, error) { return buildRestoreTool(ctx, s.builder, s.version) }
 	if s.version == "" {
 		var installed string
 		installed, r.Unavailable = findRestoreTool(s.binary)
@@ -51,7 +51,7 @@ func findRestoreTool(binary string) (string, error) {
 }
 
 // buildRestoreTool builds the tool of a release.
-func buildRestoreTool(ctx context.Context, version string) (string, error) {
+func buildRestoreTool(ctx context.Context, builder release.Builder, version string) (string, error) {
 	source, err := sourceOf(version)
 	if err != nil {
 		return "", err
@@ -69,7 +69,7 @@ func buildRestoreTool(ctx context.Context, version string) (string, error) {
 			source.Version = releaseOf(version)
 		}
 	}
-	return release.Build(ctx, source)
+	return builder.Build(ctx, source)
 }
 
 // backUp returns a snapshot of a node's database. It ends with a checksum, as that of etcdctl snapshot save does.

@@ -37,6 +37,8 @@ type Options struct {
 	Arguments []string
 	// Failpoints builds Version with its failpoints, and lets the nodes serve them.
 	Failpoints bool
+	// Builder builds Version.
+	Builder release.Builder
 }
 
 // VerifySetting is the name of the setting for the variable ETCD_VERIFY, which enables etcd's own assertions since 3.6.
@@ -47,6 +49,7 @@ const VerifySetting = "verify"
 type System struct {
 	binary    string
 	version   string // of binary if it was built; empty otherwise
+	builder   release.Builder
 	arguments []string
 	verify    string
 	web       *web.Client
@@ -71,7 +74,7 @@ func New(ctx context.Context, options Options) (*System, error) {
 		options.Version = ""
 	}
 	return &System{
-		version:       options.Version,
+		version: options.Version, builder: options.Builder,
 		hasFailpoints: options.Binary != "" || options.Version != "", servesFailpoints: options.Failpoints,
 		binary: binary, arguments: options.flags(), web: web.New(), members: make(map[uint64]string),
 		leaving: make(map[string]bool), verify: options.verify(),
@@ -137,7 +140,7 @@ func programOf(ctx context.Context, options Options) (string, error) {
 			return "", err
 		}
 		source.Failpoints = options.Failpoints
-		return release.Build(ctx, source)
+		return options.Builder.Build(ctx, source)
 	}
 }
 

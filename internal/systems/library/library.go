@@ -57,8 +57,8 @@ type Options struct {
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file and for its [Habits].
 	Settings string
 	Groups   int // the number of Raft groups, if the library has a GroupsFile; 0 means 1
-	// Reuse takes the node that this process has built before, because even a build without changes takes a second.
-	Reuse bool
+	// Builder builds the node.
+	Builder release.Builder
 	// HookOpenBugs builds the library with hooks that recognize the causes of its open bugs.
 	HookOpenBugs bool
 }
@@ -111,7 +111,7 @@ func (l Library) New(ctx context.Context, options Options) (systems.System, erro
 	if path == "" {
 		node := l.node(options.Source, options.Version)
 		node.HookOpenBugs = options.HookOpenBugs
-		path, err = release.BuildNode(ctx, node, options.Reuse)
+		path, err = options.Builder.BuildNode(ctx, node)
 		if err != nil {
 			return nil, err
 		}

@@ -32,6 +32,8 @@ type Options struct {
 	// Buckets is the number of buckets, whose Raft groups are reported together with the meta group: see [Groups]. With 0
 	// there is one bucket, and only its group is reported.
 	Buckets int
+	// Builder builds Version.
+	Builder release.Builder
 }
 
 // Release is the default release.
@@ -69,7 +71,7 @@ func New(ctx context.Context, options Options) (*System, error) {
 	}
 	binary := options.Binary
 	if binary == "" {
-		if binary, err = release.Build(ctx, sourceOf(options.Version)); err != nil {
+		if binary, err = options.Builder.Build(ctx, sourceOf(options.Version)); err != nil {
 			return nil, fmt.Errorf("nats: %w", err)
 		}
 	}

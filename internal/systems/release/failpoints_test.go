@@ -49,7 +49,7 @@ func TestAProgramIsBuiltWithItsFailpoints(t *testing.T) {
 	}
 	t.Setenv("GOCACHE", strings.TrimSpace(string(builds)))
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	program, err := Build(t.Context(), Source{
+	program, err := Builder{}.Build(t.Context(), Source{
 		Name: "example", Module: gofail, Version: gofailVersion, Package: gofail + "/examples/cmd", Failpoints: true,
 	})
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 
 // compile runs a go command that builds the node. modfile is its flag for the go.mod in work. The hooks for open bugs
 // are added by an overlay, so the source itself stays unchanged.
-func (n Node) compile(ctx context.Context, work *scratch.Dir, build []string, modfile string) error {
+func (n Node) compile(ctx context.Context, work *scratch.Dir, build []string, modfile string, env []string) error {
 	if !n.HookOpenBugs {
-		return goBuild(ctx, work, n.Dir, build)
+		return goBuild(ctx, work, n.Dir, build, env...)
 	}
 	libraries, unsupported, err := n.librariesToHook(ctx, work, modfile)
 	if err != nil {
@@ -28,7 +28,7 @@ func (n Node) compile(ctx context.Context, work *scratch.Dir, build []string, mo
 		if err != nil {
 			return err
 		}
-		return goBuild(ctx, work, n.Dir, append(build, "-overlay="+overlay))
+		return goBuild(ctx, work, n.Dir, append(build, "-overlay="+overlay), env...)
 	})
 	if err != nil {
 		return err

@@ -13,9 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 
-	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/gobuild"
@@ -68,11 +66,11 @@ func Keep(name string, text []byte) (string, error) {
 
 // Build builds a release as a static binary with the installed Go, and returns the path of the program.
 // Programs stay in the cache, except for those of a working copy.
-func Build(ctx context.Context, s Source) (string, error) {
+func (b Builder) Build(ctx context.Context, s Source) (string, error) {
 	if workcopy.Is(s.Version) {
-		return buildOwn(fmt.Sprint(s, workcopy.BuildKey(s.Version), targetSuffix(ctx)), s.Name, func(path string) error {
+		return b.once(fmt.Sprint(s), s.Name, "", func(path string) error {
 			announce.Build(ctx, "%s from %s", s.Name, s.Version)
-			return s.build(ctx, path)
+			return s.build(ctx, path, b.environment())
 		})
 	}
 	dir := filepath.Join(scratch.CacheDir(), "releases")
@@ -83,20 +81,20 @@ func Build(ctx context.Context, s Source) (string, error) {
 	if s.Failpoints {
 		path += "-failpoints"
 	}
-	path += targetSuffix(ctx)
+	path += b.targetSuffix()
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 		return path, nil
 	}
 	announce.Build(ctx, "%s %s from source, which is needed once and may take minutes", s.Name, s.Version)
-	if err := s.build(ctx, path); err != nil {
+	if err := s.build(ctx, path, b.environment()); err != nil {
 		return "", err
 	}
 	return path, nil
 }
 
 // build builds in a new module, so that the release determines the versions of its dependencies.
-func (s Source) build(ctx context.Context, path string) error {
-	err := inScratch(filepath.Dir(path), func(work *scratch.Dir) error { return s.buildIn(ctx, work, path) })
+func (s Source) build(ctx context.Context, path string, env []string) error {
+	err := inScratch(filepath.Dir(path), func(work *scratch.Dir) error { return s.buildIn(ctx, work, path, env) })
 	if err != nil {
 		return fmt.Errorf("build %s %s: %w", s.Name, s.Version, err)
 	}
@@ -105,10 +103,7 @@ func (s Source) build(ctx context.Context, path string) error {
 
 // inScratch calls use with a new temporary directory in parent, and removes that afterwards.
 func inScratch(parent string, use func(work *scratch.Dir) error) error {
-	if err := os.MkdirAll(parent, 0o755); err != nil {
-		return err
-	}
-	work, err := scratch.New(parent, "build-")
+	work, err := newScratch(parent)
 	if err != nil {
 		return err
 	}
@@ -116,21 +111,20 @@ func inScratch(parent string, use func(work *scratch.Dir) error) error {
 	return errors.Join(err, work.Remove())
 }
 
-func (s Source) buildIn(ctx context.Context, work *scratch.Dir, path string) error {
+func (s Source) buildIn(ctx context.Context, work *scratch.Dir, path string, env []string) error {
 	if err := s.require(ctx, work, work.Path); err != nil {
 		return err
 	}
 	built := filepath.Join(work.Path, "program")
 	tags := s.tagsIn(ctx, work.Path)
 	linker := gobuild.Strip
-	env := gobuild.Static
 	if s.C {
 		tags += ",netgo,osusergo" // the parts of the C library that cannot be linked statically
 		linker += " -linkmode=external -extldflags=-static"
-		env = "CGO_ENABLED=1"
+		env = append(env, "CGO_ENABLED=1")
 	}
 	build := gobuild.Args("-tags="+tags, linker, "-o", built, s.main())
-	if err := goBuild(ctx, work, work.Path, build, env); err != nil {
+	if err := goBuild(ctx, work, work.Path, build, env...); err != nil {
 		return err
 	}
 	return os.Rename(built, path)
@@ -226,31 +220,18 @@ type Node struct {
 // BuildNode builds a node as a static binary with a version of its library, and returns the path of the
 // program. If nothing has changed, Go's build cache makes that cheap. The first two numbers of the version
 // are a build tag, such as v3.6, so that the node can have a file for a release with another API.
-//
-// With reuse, a program that this process has built is not built again.
-func BuildNode(ctx context.Context, n Node, reuse bool) (string, error) {
-	key := fmt.Sprint(n, workcopy.BuildKey(n.WorkingCopy), targetSuffix(ctx))
-	if n.WorkingCopy != "" {
-		return buildOwn(key, n.Name, func(path string) error { return n.build(ctx, path) })
+func (b Builder) BuildNode(ctx context.Context, n Node) (string, error) {
+	var path string
+	if n.WorkingCopy == "" {
+		path = filepath.Join(scratch.CacheDir(), "nodes", strings.TrimSuffix(n.Name+"-"+n.Version, "-")+b.targetSuffix())
+		if n.HookOpenBugs {
+			path += "-hooked"
+		}
 	}
-	if path, known := builtNodes.Load(key); known && reuse {
-		return path.(string), nil
-	}
-	path := filepath.Join(scratch.CacheDir(), "nodes", strings.TrimSuffix(n.Name+"-"+n.Version, "-")+targetSuffix(ctx))
-	if n.HookOpenBugs {
-		path += "-hooked"
-	}
-	if err := n.build(ctx, path); err != nil {
-		return "", err
-	}
-	builtNodes.Store(key, path)
-	return path, nil
+	return b.once(fmt.Sprint(n), n.Name, path, func(path string) error { return n.build(ctx, path, b.environment()) })
 }
 
-// builtNodes has the paths of the programs that this process has built, by node and platform.
-var builtNodes sync.Map
-
-func (n Node) build(ctx context.Context, path string) error {
+func (n Node) build(ctx context.Context, path string, env []string) error {
 	announce.Build(ctx, "a node of %s with Go", n.title())
 	err := inScratch(filepath.Dir(path), func(work *scratch.Dir) error {
 		if err := n.require(ctx, work, work.Path); err != nil {
@@ -259,7 +240,7 @@ func (n Node) build(ctx context.Context, path string) error {
 		built := filepath.Join(work.Path, "program")
 		modfile := "-modfile=" + filepath.Join(work.Path, "go.mod")
 		build := gobuild.Args(modfile, "-tags="+minorOf(n.Version), "-o", built)
-		if err := n.compile(ctx, work, build, modfile); err != nil {
+		if err := n.compile(ctx, work, build, modfile, env); err != nil {
 			return err
 		}
 		return os.Rename(built, path)
@@ -339,14 +320,6 @@ func (n Node) flagsForVersion() (flags []string, err error) {
 	return append(flags, "-require="+n.Module+"@"+n.Version), nil
 }
 
-// targetSuffix distinguishes the programs for hosts of another platform in the cache.
-func targetSuffix(ctx context.Context) string {
-	if p, foreign := clusters.Target(ctx); foreign {
-		return "-" + p.OS + "-" + p.Arch
-	}
-	return ""
-}
-
 // minorOf returns v3.6 for v3.6.0.
 func minorOf(version string) string {
 	parts := strings.SplitN(version, ".", 3)
@@ -400,9 +373,6 @@ func goCommand(ctx context.Context, dir string, args []string, env ...string) *e
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
 	cmd.Env = append(append(os.Environ(), gobuild.Static, "GOFLAGS=-mod=mod", "GOWORK=off"), env...)
-	if p, foreign := clusters.Target(ctx); foreign && args[0] == "build" { // tools such as gofail run on this machine
-		cmd.Env = append(cmd.Env, "GOOS="+p.OS, "GOARCH="+p.Arch)
-	}
 	return cmd
 }
 

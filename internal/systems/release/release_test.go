@@ -28,14 +28,12 @@ func TestReplacedModulesOfAReleaseAreReplacedInItsBuild(t *testing.T) {
 	}
 }
 
-func TestOnlyTheProgramIsBuiltForAnotherPlatform(t *testing.T) {
-	ctx := clusters.WithTarget(t.Context(), clusters.Platform{OS: "linux", Arch: "riscv64"})
-	for verb, want := range map[string]bool{"build": true, "run": false} {
-		if got := slices.Contains(goCommand(ctx, ".", []string{verb}).Env, "GOARCH=riscv64"); got != want {
-			t.Errorf("go %s for the target: %t", verb, got)
-		}
+func TestAProgramForAnotherPlatformHasItsOwnBuild(t *testing.T) {
+	foreign := Builder{Target: clusters.Platform{OS: "linux", Arch: "riscv64"}}
+	if !slices.Contains(foreign.environment(), "GOARCH=riscv64") || (Builder{}).environment() != nil {
+		t.Errorf("the variables are %q, and %q for this machine", foreign.environment(), Builder{}.environment())
 	}
-	if targetSuffix(ctx) == targetSuffix(t.Context()) {
+	if foreign.targetSuffix() == (Builder{}).targetSuffix() {
 		t.Error("the programs of both platforms have one path")
 	}
 }

@@ -34,7 +34,7 @@ import ("example.org/replaced"; "example.org/server/v2")
 func main() { print(server.Word, " ", replaced.Word) }`)},
 }
 
-func TestAWorkingCopyIsBuiltAsItIsNow(t *testing.T) {
+func TestAWorkingCopyIsBuiltAsItWasWhenItsRunsBegan(t *testing.T) {
 	testenv.Slow(t)
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOWORK", "")
@@ -52,20 +52,24 @@ func TestAWorkingCopyIsBuiltAsItIsNow(t *testing.T) {
 		out, _ := exec.CommandContext(t.Context(), program).CombinedOutput()
 		return string(out)
 	}
-	for _, word := range []string{"first", "other"} {
-		source := []byte("package server\nconst Word = \"" + word + "\"\n")
+	first := Builder{Built: new(Programs)}
+	later := Builder{Built: new(Programs)}
+	defer first.Built.Remove()
+	defer later.Built.Remove()
+	for _, c := range []struct {
+		builder       Builder
+		written, want string
+	}{{first, "first", "first"}, {later, "other", "other"}, {first, "other", "first"}} {
+		source := []byte("package server\nconst Word = \"" + c.written + "\"\n")
 		if err := os.WriteFile(filepath.Join(dir, "server.go"), source, 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := workcopy.Read(t.Context(), dir, false); err != nil {
-			t.Fatal(err)
-		}
 		server := Source{Name: "server", Module: module, Version: dir, Package: module + "/cmd"}
-		if got, want := output(Build(t.Context(), server)), word+" replaced used"; got != want {
+		if got, want := output(c.builder.Build(t.Context(), server)), c.want+" replaced used"; got != want {
 			t.Errorf("the server prints %q, want %q", got, want)
 		}
 		node := Node{Name: "node", Dir: filepath.Join(root, "node"), Module: module, WorkingCopy: dir}
-		if got, want := output(BuildNode(t.Context(), node, true)), word+" replaced"; got != want {
+		if got, want := output(c.builder.BuildNode(t.Context(), node)), c.want+" replaced"; got != want {
 			t.Errorf("the node prints %q, want %q", got, want)
 		}
 	}

@@ -33,6 +33,8 @@ type Options struct {
 	Version string // a release, or the absolute path of a working copy; the default is Release
 	// Settings are NAME=VALUE, separated by spaces, for the key vary of the system's file.
 	Settings string
+	// Builder builds Version.
+	Builder release.Builder
 }
 
 // Spec returns the description of the system.
@@ -49,7 +51,7 @@ func New(ctx context.Context, options Options) (systems.System, error) {
 	}
 	path := options.Binary
 	if path == "" {
-		if path, err = release.Build(ctx, source(options.Version)); err != nil {
+		if path, err = options.Builder.Build(ctx, source(options.Version)); err != nil {
 			return nil, err
 		}
 	}
