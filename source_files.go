@@ -19,7 +19,7 @@ import "embed"
 //go:embed cmd/raftnode/main.go
 //go:embed harness/active.go harness/applications.go harness/assertions.go harness/conform.go harness/consistency.go harness/controls.go harness/custom.go harness/describe.go harness/digest.go harness/doctor.go harness/groups.go harness/image.go harness/inspect.go harness/judge.go harness/judgefile.go harness/known.go harness/load.go harness/moved.go harness/plan.go harness/portable.go harness/preload.go harness/progress.go harness/promises.go harness/real.go harness/recheck.go harness/register.go harness/resolve.go harness/results.go harness/run.go harness/runner.go harness/schedule.go harness/script.go harness/secrets.go harness/session.go harness/settings.go harness/space.go harness/supervised.go harness/supervisedcopy.go harness/supervisedfuture.go harness/systemfile.go harness/systems.go harness/trials.go harness/upgrade.go harness/validate.go harness/virtual.go harness/workcopy.go harness/workloads.go
 //go:embed histories/attempts.go histories/beginning.go histories/canonical.go histories/decode.go histories/effects.go histories/encode.go histories/file.go histories/follower.go histories/groups.go histories/histories.go histories/intervals.go histories/learners.go histories/mistake.go histories/notleader.go histories/operation.go histories/outcome.go histories/packed.go histories/pairing.go histories/recorder.go histories/scanner.go histories/simulated.go histories/split.go histories/storage.go histories/title.go histories/updates.go histories/validate.go histories/value.go histories/watch.go histories/words.go histories/writer.go
-//go:embed internal/base/announce/announce.go
+//go:embed internal/base/announce/announce.go internal/base/announce/meter.go
 //go:embed internal/base/certs/certs.go
 //go:embed internal/base/child/child.go internal/base/child/leash.go internal/base/child/pipes.go
 //go:embed internal/base/chunks/chunks.go
@@ -191,7 +191,8 @@ import "embed"
 //go:embed internal/nemesis/network/network.go internal/nemesis/network/shape.go
 //go:embed internal/nemesis/processes/known.go internal/nemesis/processes/processes.go internal/nemesis/processes/serving.go
 //go:embed internal/nemesis/scheduler/postpone.go internal/nemesis/scheduler/scheduler.go
-//go:embed internal/nodes/answers/answers.go internal/nodes/answers/lost.go internal/nodes/answers/status.go internal/nodes/answers/watch.go
+//go:embed internal/nodes/answers/answers.go internal/nodes/answers/lost.go internal/nodes/answers/received.go internal/nodes/answers/status.go
+//go:embed internal/nodes/attached/attached.go internal/nodes/attached/id.go
 //go:embed internal/nodes/crashes/assertions.go internal/nodes/crashes/connections.go internal/nodes/crashes/crashes.go internal/nodes/crashes/earlier.go internal/nodes/crashes/erlang.go internal/nodes/crashes/excerpt.go internal/nodes/crashes/harmless.go internal/nodes/crashes/messages.go internal/nodes/crashes/reasons.go internal/nodes/crashes/runtimes.go internal/nodes/crashes/scanner.go internal/nodes/crashes/starts.go internal/nodes/crashes/tail.go internal/nodes/crashes/transcript.go internal/nodes/crashes/vocabulary.go
 //go:embed internal/nodes/each/each.go
 //go:embed internal/nodes/fixedpaths/fixedpaths.go
@@ -199,7 +200,6 @@ import "embed"
 //go:embed internal/nodes/loglines/loglines.go internal/nodes/loglines/snapshots.go internal/nodes/loglines/words.go
 //go:embed internal/nodes/payload/payload.go
 //go:embed internal/nodes/peerlog/peerlog.go
-//go:embed internal/nodes/requestid/requestid.go
 //go:embed internal/nodes/requests/requests.go
 //go:embed internal/nodes/startup/startup.go
 //go:embed internal/nodes/traits/traits.go
@@ -214,7 +214,7 @@ import "embed"
 //go:embed internal/record/aside/aside.go internal/record/aside/controls.go
 //go:embed internal/record/evidence/applications.go internal/record/evidence/crash.go internal/record/evidence/evidence.go internal/record/evidence/fisher.go internal/record/evidence/groups.go internal/record/evidence/mechanism.go internal/record/evidence/shared.go internal/record/evidence/stacks.go internal/record/evidence/story.go
 //go:embed internal/record/follow/collector.go internal/record/follow/copies.go internal/record/follow/follow.go
-//go:embed internal/record/rundir/active.go internal/record/rundir/checksums.go internal/record/rundir/conditions.go internal/record/rundir/digest.go internal/record/rundir/environment.go internal/record/rundir/facts.go internal/record/rundir/id.go internal/record/rundir/inventory.go internal/record/rundir/job.go internal/record/rundir/lock_other.go internal/record/rundir/lock_unix.go internal/record/rundir/measures.go internal/record/rundir/olderplan.go internal/record/rundir/outcome.go internal/record/rundir/plan.go internal/record/rundir/promises.go internal/record/rundir/replacing.go internal/record/rundir/results.go internal/record/rundir/run.go internal/record/rundir/rundir.go internal/record/rundir/tails.go internal/record/rundir/upgrade.go
+//go:embed internal/record/rundir/active.go internal/record/rundir/checksums.go internal/record/rundir/conditions.go internal/record/rundir/digest.go internal/record/rundir/environment.go internal/record/rundir/facts.go internal/record/rundir/id.go internal/record/rundir/inventory.go internal/record/rundir/job.go internal/record/rundir/lock_other.go internal/record/rundir/lock_unix.go internal/record/rundir/measures.go internal/record/rundir/olderplan.go internal/record/rundir/outcome.go internal/record/rundir/plan.go internal/record/rundir/promises.go internal/record/rundir/results.go internal/record/rundir/run.go internal/record/rundir/rundir.go internal/record/rundir/tails.go internal/record/rundir/upgrade.go
 //go:embed internal/record/statement/statement.go
 //go:embed internal/reports/excerpt/derived.go internal/reports/excerpt/excerpt.go internal/reports/excerpt/sample.go internal/reports/excerpt/stacks.go internal/reports/excerpt/trace.go internal/reports/excerpt/words.go
 //go:embed internal/reports/leadcount/leadcount.go
@@ -226,7 +226,6 @@ import "embed"
 //go:embed internal/reports/traceback/frames.go internal/reports/traceback/log.go internal/reports/traceback/traceback.go
 //go:embed internal/results/bugs.go internal/results/changed.go internal/results/code.go internal/results/comparison.go internal/results/exploration.go internal/results/night.go internal/results/nightfailure.go internal/results/results.go internal/results/rotation.go internal/results/rules.go internal/results/stages.go internal/results/summary.go
 //go:embed internal/results/trends/trends.go
-//go:embed internal/run/activity/activity.go
 //go:embed internal/run/checks/absences/absences.go
 //go:embed internal/run/checks/emergency/emergency.go internal/run/checks/emergency/restore.go internal/run/checks/emergency/source.go
 //go:embed internal/run/checks/failovers/failovers.go
@@ -307,11 +306,10 @@ import "embed"
 //go:embed internal/systems/hashicorp/hashicorp.go internal/systems/hashicorp/system.yaml
 //go:embed internal/systems/helper/helper.go
 //go:embed internal/systems/library/habits.go internal/systems/library/library.go internal/systems/library/members.go internal/systems/library/store.yaml
-//go:embed internal/systems/listed/listed.go
 //go:embed internal/systems/maelstrom/arguments.go internal/systems/maelstrom/client.go internal/systems/maelstrom/copies.go internal/systems/maelstrom/errors.go internal/systems/maelstrom/identifiers.go internal/systems/maelstrom/logs.go internal/systems/maelstrom/maelstrom.go internal/systems/maelstrom/services.go internal/systems/maelstrom/topology.go internal/systems/maelstrom/transactions.go
 //go:embed internal/systems/maelstrom/bridge/bridge.go internal/systems/maelstrom/bridge/links.go internal/systems/maelstrom/bridge/numbers.go internal/systems/maelstrom/bridge/record.go internal/systems/maelstrom/bridge/services.go
 //go:embed internal/systems/maelstrom/services/services.go
-//go:embed internal/systems/members/members.go
+//go:embed internal/systems/members/listed.go internal/systems/members/members.go
 //go:embed internal/systems/nats/buckets.go internal/systems/nats/client.go internal/systems/nats/groups.go internal/systems/nats/limits.go internal/systems/nats/members.go internal/systems/nats/nats.conf internal/systems/nats/nats.go internal/systems/nats/status.go
 //go:embed internal/systems/ovsdb/client.go internal/systems/ovsdb/connection.go internal/systems/ovsdb/kv.ovsschema internal/systems/ovsdb/ovsdb.go internal/systems/ovsdb/session.go internal/systems/ovsdb/start.sh
 //go:embed internal/systems/raftnode/client.go internal/systems/raftnode/groups.go internal/systems/raftnode/membership.go internal/systems/raftnode/raftnode.go

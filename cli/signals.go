@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/deploy"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
 // contextOf returns the context in which a command runs, which decides what Ctrl-C does.
@@ -100,7 +100,7 @@ func exitAtSignal(signals <-chan os.Signal, exit func()) context.Context {
 			exit()
 		}
 	}()
-	return rundir.BeforeReplacing(context.Background(), func() { first.Do(func() {}) })
+	return announce.BeforeReplacing(context.Background(), func() { first.Do(func() {}) })
 }
 
 // printLimit is how long printing may take. A terminal that is stopped by Ctrl-S blocks.

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 )
 
 func TestTheFirstSignalStopsAndTheSecondExitsAtOnce(t *testing.T) {
@@ -62,7 +62,7 @@ func TestTheFirstSignalEndsACheckUnlessItIsReplacingAVerdict(t *testing.T) {
 			exits := make(chan bool, 2)
 			ctx := exitAtSignal(signals, func() { exits <- true })
 			if isReplacing {
-				rundir.WillReplace(ctx)
+				announce.WillReplace(ctx)
 			}
 			signals <- os.Interrupt
 			time.Sleep(time.Second)

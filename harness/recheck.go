@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/reports"
@@ -21,7 +22,7 @@ func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement,
 			return nil, nil, err
 		}
 		j := r.judge(ctx)
-		rundir.WillReplace(ctx)
+		announce.WillReplace(ctx)
 		return r.publish(j)
 	}
 	// The checkers draw their pictures before it is known whether all of them finish.
@@ -41,7 +42,7 @@ func (r *recorded) recheck(ctx context.Context, plan *resolvedPlan) (*Judgement,
 		report.Dir = "" // The files there describe the other verdict.
 		return j, report, nil
 	}
-	rundir.WillReplace(ctx)
+	announce.WillReplace(ctx)
 	if err := copyPictures(pictures, r.Dir); err != nil {
 		return nil, nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -81,7 +82,7 @@ func TestACheckSaysBeforeItReplacesAnythingThatItWill(t *testing.T) {
 	for _, verdict := range []string{"the first verdict", "a later verdict"} {
 		before := filesOf(t, dir)
 		wasUnchanged := false
-		ctx := rundir.BeforeReplacing(t.Context(), func() { wasUnchanged = maps.Equal(before, filesOf(t, dir)) })
+		ctx := announce.BeforeReplacing(t.Context(), func() { wasUnchanged = maps.Equal(before, filesOf(t, dir)) })
 		if _, _, err := Judge(ctx, dir); err != nil || !wasUnchanged {
 			t.Errorf("%s was announced in time: %t, %v", verdict, wasUnchanged, err)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
@@ -27,7 +28,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/workloads/load"
@@ -251,7 +251,7 @@ func (p *resolvedPlan) doctorSupervised(ctx context.Context, o RunOptions) (sche
 // runSupervised runs a copy of this executable, and returns an error unless that has completed its task.
 func runSupervised(ctx context.Context, j job.Job) (job.Result, error) {
 	const maxOutput = 2000
-	j.OnProgress = activity.Of(ctx).Note
+	j.OnProgress = announce.MeterOf(ctx).Note
 	result, err := lockstep.Run(ctx, j)
 	switch {
 	case errors.Is(err, lockstep.ErrUnavailable):

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -101,7 +101,7 @@ func (r *runner) wasStopped() bool { return r.subject.Left() > 0 || wait.Closed(
 
 // meterStall returns the context for a test that begins now, and a function that reports whether it has stalled.
 func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasStalled func() bool) {
-	metered, meter := activity.With(ctx)
+	metered, meter := announce.WithMeter(ctx)
 	if !r.subject.Timing.WallClock {
 		began := time.Now()
 		return metered, func() bool {

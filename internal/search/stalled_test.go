@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -76,7 +76,7 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				var counted int64
 				for ; running.Err() == nil; time.Sleep(updateInterval) {
 					if now := time.Since(s.subject.Started); now < c.stalls || now >= c.recovers {
-						activity.Of(running).Note()
+						announce.MeterOf(running).Note()
 					}
 					counted = max(counted, s.runner.testers.stalled.Load())
 				}
@@ -137,7 +137,7 @@ func TestASlowSupervisedTestIsStuckOnlyIfItsProgressHasEnded(t *testing.T) {
 			running, done := s.runner.watchStall(ctx)
 			for ; running.Err() == nil; time.Sleep(maxSupervisedPause / 2) {
 				if time.Since(s.subject.Started) <= lastProgress {
-					activity.Of(running).Note()
+					announce.MeterOf(running).Note()
 				}
 			}
 			done()

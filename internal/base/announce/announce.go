@@ -1,5 +1,6 @@
-// Package announce tells a person why a command waits. A build takes from seconds to minutes, and it can happen deep
-// inside any command, so the context says where it is announced.
+// Package announce tells whoever waits for a command how it is progressing. A build takes from seconds to minutes, and
+// it can happen deep inside any command, so the context says where it is announced. In the same way a run tells a search
+// that it has not stalled, and a check tells a command that it must no longer be interrupted.
 package announce
 
 import (
@@ -11,7 +12,21 @@ import (
 	"time"
 )
 
-type key struct{}
+// sink is where the work of a context reports its progress. Each field may be nil.
+type sink struct {
+	listener        *listener
+	meter           *Meter
+	beforeReplacing func()
+}
+
+type sinkKey struct{}
+
+func sinkOf(ctx context.Context) sink {
+	s, _ := ctx.Value(sinkKey{}).(sink)
+	return s
+}
+
+func (s sink) in(ctx context.Context) context.Context { return context.WithValue(ctx, sinkKey{}, s) }
 
 // listener remembers what it has said, because a search repeats the same build, from Go's cache, for each of its tests.
 type listener struct {
@@ -21,7 +36,24 @@ type listener struct {
 
 // To returns a context whose builds are announced by say, which must be safe for concurrent use.
 func To(ctx context.Context, say func(line string)) context.Context {
-	return context.WithValue(ctx, key{}, &listener{say: say})
+	s := sinkOf(ctx)
+	s.listener = &listener{say: say}
+	return s.in(ctx)
+}
+
+// BeforeReplacing returns a context for which [WillReplace] calls notify. A command uses it so that Ctrl-C ends a check
+// either before it has changed a stored run, or not at all.
+func BeforeReplacing(ctx context.Context, notify func()) context.Context {
+	s := sinkOf(ctx)
+	s.beforeReplacing = notify
+	return s.in(ctx)
+}
+
+// WillReplace must be called before a check replaces the first result of a stored run.
+func WillReplace(ctx context.Context) {
+	if notify := sinkOf(ctx).beforeReplacing; notify != nil {
+		notify()
+	}
 }
 
 // Build announces that something is being built, unless it has done so before or ctx is not from [To].
@@ -65,8 +97,8 @@ type writerFunc func(text []byte) (int, error)
 func (f writerFunc) Write(text []byte) (int, error) { return f(text) }
 
 func sayOnce(ctx context.Context, line string) {
-	l, listens := ctx.Value(key{}).(*listener)
-	if !listens {
+	l := sinkOf(ctx).listener
+	if l == nil {
 		return
 	}
 	_, before := l.said.LoadOrStore(line, true)

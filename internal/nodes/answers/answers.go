@@ -5,12 +5,10 @@
 package answers
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
-	"sync/atomic"
 )
 
 const (
@@ -105,20 +103,4 @@ func Shorten(text string) string {
 	const head, tail = MaxErrorBytes * 5 / 8, MaxErrorBytes / 4
 	shortened := fmt.Sprintf("%s … (%d bytes cut) … %s", text[:head], len(text)-head-tail, text[len(text)-tail:])
 	return strings.ToValidUTF8(shortened, "") // A cut may have split a character.
-}
-
-type missingKey struct{}
-
-// WatchMissing returns a context, and a function that reports whether [NoteMissing] was called with it.
-func WatchMissing(ctx context.Context) (context.Context, func() bool) {
-	missing := new(atomic.Bool)
-	return context.WithValue(ctx, missingKey{}, missing), missing.Load
-}
-
-// NoteMissing records in ctx that a request only seems to have succeeded. No answer has confirmed it, so the caller of
-// [WatchMissing] must expect that it may still take effect later.
-func NoteMissing(ctx context.Context) {
-	if missing, watched := ctx.Value(missingKey{}).(*atomic.Bool); watched {
-		missing.Store(true)
-	}
 }

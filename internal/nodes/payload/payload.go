@@ -14,46 +14,41 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 )
 
 // MaxSize is the size of the largest supported value, in bytes.
 const MaxSize = 16 << 20
-
-type sizeKey struct{}
 
 // WithSize returns a context in which [Encode] makes values of up to size bytes.
 func WithSize(ctx context.Context, size int64) context.Context {
 	if size == 0 {
 		return ctx
 	}
-	return context.WithValue(ctx, sizeKey{}, size)
+	return attached.With(ctx, func(v *attached.Values) { v.ValueSize = size })
 }
-
-type exactKey struct{}
 
 // WithExactSize is like [WithSize], but every value has that size.
 func WithExactSize(ctx context.Context, size int) context.Context {
 	if size == 0 {
 		return ctx
 	}
-	return context.WithValue(WithSize(ctx, int64(size)), exactKey{}, true)
-}
-
-// Size returns the maximum size of a value in ctx, or 0 if values are plain integers.
-func Size(ctx context.Context) int64 {
-	size, _ := ctx.Value(sizeKey{}).(int64)
-	return size
+	return attached.With(ctx, func(v *attached.Values) {
+		v.ValueSize = int64(size)
+		v.HasExactSize = true
+	})
 }
 
 // Encode returns the text that stands for an integer. If ctx has no size, the text is just its digits. With [WithSize],
 // about half of the values have at least three quarters of that size, and the others are smaller by up to four orders
 // of magnitude.
 func Encode(ctx context.Context, value int64) string {
-	size := Size(ctx)
+	request := attached.To(ctx)
+	size := request.ValueSize
 	if size == 0 {
 		return strconv.FormatInt(value, 10)
 	}
-	if ctx.Value(exactKey{}) != nil {
+	if request.HasExactSize {
 		return text(value, int(size))
 	}
 	random := rand.New(rand.NewPCG(uint64(value), 0))

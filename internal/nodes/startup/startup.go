@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 )
 
 // Timeout is how long a program may take to start.
@@ -26,24 +27,23 @@ var ErrUnfinished = errors.New("the timeout was spent on the start of a client p
 // Observer is called when a start begins. The function that it returns is called at the end of that start.
 type Observer func() (end func())
 
-type observerKey struct{}
-
 // Observe returns a context that reports each start to observer, and also to the observers of parent.
 func Observe(parent context.Context, observer Observer) context.Context {
-	return context.WithValue(parent, observerKey{}, Observer(func() func() {
+	both := func() func() {
 		endOwn := observer()
 		endOthers := Begin(parent)
 		return func() {
 			endOwn()
 			endOthers()
 		}
-	}))
+	}
+	return attached.With(parent, func(v *attached.Values) { v.OnStart = both })
 }
 
 // Begin tells the observers of ctx that a request is waiting for a program to start. The caller must call end when the
 // wait is over.
 func Begin(ctx context.Context) (end func()) {
-	if observer, has := ctx.Value(observerKey{}).(Observer); has {
+	if observer := attached.To(ctx).OnStart; observer != nil {
 		return observer()
 	}
 	return func() {}

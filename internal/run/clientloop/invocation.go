@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requestid"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -19,7 +19,7 @@ type invocation struct {
 	loop  *Loop
 	op    workloads.Op
 	event histories.Event
-	id    requestid.ID
+	id    attached.ID
 	// answer is the result of all requests so far.
 	answer Answer
 	// isInDoubt is true if a request may have had an effect, and no answer has said which.
@@ -42,7 +42,7 @@ func (l *Loop) invoke(process int, node string, op workloads.Op) *invocation {
 // repetition that has failed without an effect.
 func (i *invocation) send(ctx context.Context, client Client, timeout time.Duration) (isAccepted bool) {
 	if i.loop.RemovesDuplicates && i.op.F != "read" {
-		ctx = requestid.With(ctx, &i.id)
+		ctx = attached.With(ctx, func(v *attached.Values) { v.ID = &i.id })
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

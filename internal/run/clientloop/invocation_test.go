@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requestid"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -26,7 +26,7 @@ type numbering struct {
 func (n numbering) Perform(ctx context.Context, op workloads.Op) Answer {
 	number := int64(len(*n.sent) + 1)
 	if n.sendsID {
-		number = requestid.Take(ctx, number)
+		number = attached.TakeID(ctx, number)
 	}
 	*n.sent = append(*n.sent, fmt.Sprint(n.node, "#", number))
 	answer := n.scripted.Perform(ctx, op)

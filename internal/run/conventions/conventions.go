@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
@@ -100,7 +101,7 @@ const (
 // cluster starts, or during a fault.
 func (l *Learner) Watch(ctx context.Context) context.Context {
 	l.watched = make(map[string]bool)
-	return answers.Watch(ctx, func(answer answers.Received) {
+	keep := func(answer answers.Received) {
 		if len(answer.Body) > maxErrorBytes {
 			return
 		}
@@ -115,5 +116,6 @@ func (l *Learner) Watch(ctx context.Context) context.Context {
 			l.watched[kind] = true
 			l.samples = append(l.samples, s)
 		}
-	})
+	}
+	return attached.With(ctx, func(v *attached.Values) { v.OnAnswer = keep })
 }

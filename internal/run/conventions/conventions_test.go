@@ -17,6 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
@@ -191,7 +192,7 @@ func TestTheMissingLinesAreProposedAndSuffice(t *testing.T) {
 
 func TestAnErrorDuringAFaultGetsARuleButIsNoRefusal(t *testing.T) {
 	var l Learner
-	answers.Watcher(l.Watch(t.Context()))(answers.Received{
+	attached.To(l.Watch(t.Context())).OnAnswer(answers.Received{
 		Request: "client.put", Status: answers.GRPCOK, Body: []byte(`{"error":"not leader any more"}`), Means: "ok",
 	})
 	lines, err := l.Lines(struct{}{})
@@ -209,7 +210,7 @@ func TestANodeWithoutALeaderRefusesUnlessItMayHaveAcceptedTheRequest(t *testing.
 		`{"status":"UNAVAILABLE"}`:                        false,
 	} {
 		var l Learner
-		answers.Watcher(l.Watch(t.Context()))(answers.Received{
+		attached.To(l.Watch(t.Context())).OnAnswer(answers.Received{
 			Request: "client.put", Status: answers.GRPCOK, Body: []byte(body), Means: unknown, IsStated: true,
 		})
 		lines, err := l.Lines(struct{}{})

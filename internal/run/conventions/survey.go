@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/marks"
@@ -87,7 +88,8 @@ func (s *survey) ask(ctx context.Context, send request, node, key string, value 
 	if err != nil {
 		return nil
 	}
-	send(answers.Watch(ctx, func(answer answers.Received) { got = newSample(answer) }), client.KV, key, value)
+	keep := func(answer answers.Received) { got = newSample(answer) }
+	send(attached.With(ctx, func(v *attached.Values) { v.OnAnswer = keep }), client.KV, key, value)
 	return got
 }
 

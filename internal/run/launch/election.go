@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -69,7 +70,8 @@ func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes 
 		describe = s.describeRefusals
 	}
 	var roles roleField
-	evidence, witness := describe(answers.WatchStatuses(ctx, roles.note), nodes)
+	watched := attached.With(ctx, func(v *attached.Values) { v.OnStatus = roles.note })
+	evidence, witness := describe(watched, nodes)
 	if evidence == "" {
 		return nil
 	}

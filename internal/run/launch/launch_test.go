@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -335,7 +336,7 @@ func TestAStatusWithoutTheFieldForTheRoleIsNamed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			system := probe.System{Adapter: puts{put: func(context.Context) error { return errors.New("500") }}}
 			system.Can.Status = func(ctx context.Context, _ clusters.Cluster, _ string) (histories.Status, error) {
-				if watcher := answers.StatusWatcher(ctx); watcher != nil {
+				if watcher := attached.To(ctx).OnStatus; watcher != nil {
 					watcher(missing)
 				}
 				return histories.Status{Role: "follower"}, nil

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/checks/emergency"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/checks/firststart"
@@ -181,7 +181,7 @@ func (r *Run) prepare(ctx context.Context) error {
 		env.End += begin
 	}
 	env.Loop = r.clients.NewLoop(begin)
-	env.Activity = activity.Of(ctx)
+	env.Activity = announce.MeterOf(ctx)
 	env.Activity.Note()
 	r.changes.RecordPairs()
 

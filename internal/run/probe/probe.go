@@ -46,13 +46,13 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/record/aside"
-	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
@@ -98,7 +98,7 @@ type Env struct {
 	// Marks writes a value and finds it again with the operations that the system has, which need not be registers.
 	Marks marks.Marks
 	// Activity tells a search that the test is making progress. It may be nil.
-	Activity *activity.Meter
+	Activity *announce.Meter
 
 	// Loop runs the clients of the workload. It is empty until the test begins.
 	Loop *clientloop.Loop

@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clients"
@@ -205,7 +206,8 @@ func (c *adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop
 		ctx = startup.Observe(ctx, c.beginStart)
 	}
 	began := c.run.History.Elapsed()
-	ctx = answers.WatchCuts(ctx, func(node string) bool { return c.run.Observer.Steps.MayHaveClosed(node, began) })
+	mayBeCut := func(node string) bool { return c.run.Observer.Steps.MayHaveClosed(node, began) }
+	ctx = attached.With(ctx, func(v *attached.Values) { v.MayBeCut = mayBeCut })
 	// A start before the operation has used none of its timeout.
 	c.startWasSlow = false
 	var asked clients.Client

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
-	"github.com/capsize-raft/capsize/internal/nodes/requestid"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -74,7 +74,7 @@ func (c *client) Put(ctx context.Context, key string, value int64) (histories.Re
 
 // written returns a value as the templates get it: an integer, or text in a run with large values.
 func written(ctx context.Context, value int64) any {
-	if payload.Size(ctx) == 0 {
+	if attached.To(ctx).ValueSize == 0 {
 		return value
 	}
 	return payload.Encode(ctx, value)
@@ -172,7 +172,7 @@ func (c *client) exchange(
 		return reply, answer, histories.InHarness(err)
 	}
 	if r.isRepeatable {
-		o.Request = requestid.Take(ctx, o.Request)
+		o.Request = attached.TakeID(ctx, o.Request)
 	}
 	err = c.afterSteps(ctx, r, o, o, func(request *http.Request, o operation) error {
 		response, got, err := c.roundTrip(r, request)

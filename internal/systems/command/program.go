@@ -20,7 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requestid"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/systems/helper"
 	"github.com/capsize-raft/capsize/systems"
@@ -230,7 +230,7 @@ func (c *programClient) perform(ctx context.Context, r request) (histories.Reply
 	c.asked++
 	r.ID = c.asked
 	if c.spec.Traits.RemovesDuplicates && allowsRepetition(r.Workload) && r.isChange() {
-		r.Request = requestid.Take(ctx, c.system.requests.Add(1))
+		r.Request = attached.TakeID(ctx, c.system.requests.Add(1))
 	}
 	value, _ := r.Value.(histories.Value)
 	steps, _ := value.Micros()

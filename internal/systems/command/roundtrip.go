@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 )
@@ -28,7 +29,8 @@ func (c *client) roundTrip(r *Request, request *http.Request) (*http.Response, h
 			return nil, httpAnswer{}, err
 		}
 		answer := httpAnswer{data: data, header: response.Header, status: response.StatusCode}
-		if r.mayLackEnd(response, data) && answers.MayBeCut(request.Context(), c.node) {
+		mayBeCut := attached.To(request.Context()).MayBeCut
+		if r.mayLackEnd(response, data) && mayBeCut != nil && mayBeCut(c.node) {
 			err := fmt.Errorf("a fault may have cut the body, which states no length: connection closed after %s",
 				quoteAnswer(response, data))
 			return nil, httpAnswer{}, answers.Unread{Status: answers.Incomplete, Err: err}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 )
 
 // readOnce returns the value of a read, or else its outcome and whether it counts as unmatched.
@@ -71,7 +72,7 @@ func TestAnAnswerThatCannotBeReadIsNoOrdinaryTimeout(t *testing.T) {
 			_, _ = io.WriteString(conn, c.wire)
 			_ = conn.Close()
 		})
-		ctx := answers.WatchCuts(t.Context(), func(string) bool { return c.mayBeCut })
+		ctx := attached.With(t.Context(), func(v *attached.Values) { v.MayBeCut = func(string) bool { return c.mayBeCut } })
 		if got := readOnce(ctx, t, system, cluster); got != c.want {
 			t.Errorf("%s: %s, want %s", name, got, c.want)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 )
 
 // SequenceStep is a call in a sequence. The next step runs only if this step succeeds.
@@ -321,7 +322,7 @@ func (r *Request) ruleFor(answer *httpAnswer) *Answer {
 
 // showToWatcher completes the description of an answer, and passes it to the watcher of a context if there is one.
 func (r *Request) showToWatcher(ctx context.Context, received answers.Received, answer httpAnswer) {
-	watcher := answers.Watcher(ctx)
+	watcher := attached.To(ctx).OnAnswer
 	if watcher == nil || answer.status == 0 {
 		return
 	}

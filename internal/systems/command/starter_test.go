@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/gaps"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 )
 
 // store is a store that fits the starter file.
@@ -126,7 +126,7 @@ func TestAWrongSelectorAndAMissingRoleAreNamed(t *testing.T) {
 	}
 	for body, isWrong := range map[string]bool{`{"state": "leader"}`: true, `{"role": "follower"}`: false} {
 		var problem error
-		ctx := answers.WatchStatuses(t.Context(), func(err error) { problem = err })
+		ctx := attached.With(t.Context(), func(v *attached.Values) { v.OnStatus = func(err error) { problem = err } })
 		spec.Status.showToWatcher(ctx, httpAnswer{data: []byte(body)}, "n1")
 		if strings.Contains(fmt.Sprint(problem), "no field role") != isWrong {
 			t.Errorf("%s: %v", body, problem)

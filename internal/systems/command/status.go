@@ -16,7 +16,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -154,7 +154,7 @@ func (s *System) status(ctx context.Context, c clusters.Cluster, node string) (h
 // showToWatcher tells the watcher of a context, if there is one, about a field for the role that an answer lacks. The
 // node still counts as a follower, because some servers omit a flag that is false.
 func (s *Status) showToWatcher(ctx context.Context, answer httpAnswer, node string) {
-	watcher := answers.StatusWatcher(ctx)
+	watcher := attached.To(ctx).OnStatus
 	if watcher == nil || s.isSet() {
 		return
 	}

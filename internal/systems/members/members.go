@@ -13,8 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/systems/listed"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -89,7 +88,7 @@ func (s System) Change(
 			return histories.Definite(err)
 		}
 		if applied(before, now, changes) {
-			answers.NoteMissing(ctx) // a leader that has just restarted lists earlier members
+			attached.NoteMissing(ctx) // a leader that has just restarted lists earlier members
 			return nil
 		}
 		return request(ctx, leader, now)
@@ -102,7 +101,7 @@ func (s System) Change(
 
 // firstList returns the members of a leader before any change. It asks the leader only if the caller has not.
 func (s System) firstList(ctx context.Context, c clusters.Cluster, leader string) ([]systems.Member, error) {
-	if members := listed.By(ctx, leader); members != nil {
+	if members := listedBy(ctx, leader); members != nil {
 		return members, nil
 	}
 	return s.Members(ctx, c, leader)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/systems/listed"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -139,7 +138,7 @@ func TestALeaderThatCannotListItsMembersGetsARequestOnlyIfTheCallerKnowsThem(t *
 	}
 	for lister, want := range map[string]bool{"n1": true, "n2": false} {
 		synctest.Test(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(listed.With(t.Context(), listed.Lists{lister: f.members}), time.Second)
+			ctx, cancel := context.WithTimeout(WithLists(t.Context(), Lists{lister: f.members}), time.Second)
 			defer cancel()
 			removal := []systems.MemberChange{{Op: systems.RemoveMember, Node: "n2"}}
 			err := system.Change(ctx, nodes{}, removal, func(context.Context, string, []systems.Member) error { return nil })

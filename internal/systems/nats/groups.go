@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -85,7 +85,7 @@ func (s *System) createScratch(ctx context.Context, c clusters.Cluster, r system
 func (s *System) deleteScratch(ctx context.Context, c clusters.Cluster, r systems.GroupRequest) error {
 	err := s.operate(ctx, c, r.Node, scratchBucket.api("STREAM.DELETE"), struct{}{})
 	if refusal, refused := errors.AsType[*apiError](err); refused && refusal.Code == noStream {
-		answers.NoteMissing(ctx) // the answer to an earlier request was lost, or this server lags
+		attached.NoteMissing(ctx) // the answer to an earlier request was lost, or this server lags
 		return nil
 	}
 	return err

@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/systems/members"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -177,7 +177,7 @@ func (s *System) awaitRemoval(ctx context.Context, c clusters.Cluster, leader, n
 			return
 		}
 		if !wait.Sleep(ctx, removalPoll) {
-			answers.NoteMissing(ctx)
+			attached.NoteMissing(ctx)
 			return
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -127,7 +127,7 @@ func TestAServerWithoutAReplicaIsRemovedOnceJetStreamConfirmsIt(t *testing.T) {
 func TestARemovalIsConfirmedOnlyWhenTheBucketHasFollowed(t *testing.T) {
 	for answer, follows := range map[string]bool{`{}`: true, `{"success":true}`: false} { // see three.page
 		c, s := started(t, map[string]string{removeSubject: answer})
-		ctx, unconfirmed := answers.WatchMissing(t.Context())
+		ctx, unconfirmed := attached.WatchMissing(t.Context())
 		if err := s.Change(ctx, c, systems.MemberChange{Op: systems.RemoveMember, Node: "n3"}); err != nil {
 			t.Fatal(err)
 		}

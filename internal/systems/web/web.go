@@ -18,6 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 )
 
@@ -99,7 +100,7 @@ func (c *Client) exchangeByTransport(request *http.Request) (*http.Response, []b
 
 // ValueAllowance returns by how many bytes an answer may exceed [answers.MaxBytes] in a run with large values. It may
 // have the present and the previous value, each in base64.
-func ValueAllowance(ctx context.Context) int64 { return 3 * payload.Size(ctx) }
+func ValueAllowance(ctx context.Context) int64 { return 3 * attached.To(ctx).ValueSize }
 
 // Stream sends a request and returns its answer as soon as the headers have arrived. The body can be read
 // until the server ends it or the request's context ends. The caller must close it.

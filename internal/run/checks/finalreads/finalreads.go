@@ -24,10 +24,10 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
+	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/run/activity"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/workloads"
@@ -109,7 +109,7 @@ const endless = 365 * 24 * time.Hour
 // Read performs shares of reads. Each client continues until its node has made no progress for the limit of the
 // recovery, so neither the number of the keys nor the speed of the system decides how many are read. The meter gets
 // that progress, and may be nil.
-func (c *Check) Read(ctx context.Context, shares []clientloop.Share, meter *activity.Meter) Round {
+func (c *Check) Read(ctx context.Context, shares []clientloop.Share, meter *announce.Meter) Round {
 	limit := c.Recovery.Limit
 	ctx, cancel := c.Interruption.Phase(ctx, probe.ReadDeadline, endless)
 	defer cancel()

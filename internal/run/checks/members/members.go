@@ -24,9 +24,9 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/probe"
-	"github.com/capsize-raft/capsize/internal/systems/listed"
+	"github.com/capsize-raft/capsize/internal/systems/members"
 )
 
 // Check stands between the nemesis and the system's [systems.Membership], so that it knows which members were
@@ -98,7 +98,7 @@ const slowChange = time.Second
 func (c *Check) Change(ctx context.Context, changes ...clusters.MemberChange) error {
 	ctx = c.passInterception(ctx)
 	began := c.Clock.Now()
-	watched, unanswered := answers.WatchMissing(ctx)
+	watched, unanswered := attached.WatchMissing(ctx)
 	for _, change := range changes {
 		c.OnRequest(change.Node, 1)
 		c.Requested.addOpen(change.Node, 1)
@@ -156,11 +156,11 @@ func (c *Check) passInterception(ctx context.Context) context.Context {
 	}
 	known := c.listsOf(ctx, i.leader)
 	i.before(ctx)
-	return listed.With(ctx, known)
+	return members.WithLists(ctx, known)
 }
 
-func (c *Check) listsOf(ctx context.Context, nodes ...string) listed.Lists {
-	known := make(listed.Lists)
+func (c *Check) listsOf(ctx context.Context, nodes ...string) members.Lists {
+	known := make(members.Lists)
 	for _, node := range nodes {
 		// If this fails, the adapter asks for the list by itself.
 		known[node], _ = c.List(ctx, node)
@@ -175,6 +175,6 @@ func (c *Check) PrepareRemovals(ctx context.Context, leaders []string) (remove f
 	return func(ctx context.Context, node string) {
 		removal := clusters.MemberChange{Op: clusters.RemoveMember, Node: node}
 		// A correct leader may refuse the removal.
-		_ = c.Change(listed.With(ctx, known), removal)
+		_ = c.Change(members.WithLists(ctx, known), removal)
 	}
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/nodes/answers"
+	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -233,7 +233,7 @@ const groupCallTimeout = 3 * time.Second
 func (o Operator) Call(ctx context.Context, call systems.GroupCall, q systems.GroupRequest) (isOpen bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.Can.MemberLimits.CallTimeout, o.Can.AdminTimeout, groupCallTimeout))
 	defer cancel()
-	ctx, unanswered := answers.WatchMissing(ctx)
+	ctx, unanswered := attached.WatchMissing(ctx)
 	err = call(ctx, o.Hosts, q)
 	return histories.Outcome(err) == histories.Info || unanswered(), err
 }
