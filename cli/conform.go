@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/commands/conform"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/reports"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/commands/conform"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/run/conform"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
