@@ -35,7 +35,7 @@ be tested, 64 wrong usage.`,
 			if wantsJSON(cmd) {
 				report = func(conform.Finding) {}
 			}
-			findings, err := harnessConform(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), report)
+			findings, err := conformRun(cmd.Context(), plan, progressTo(cmd, cmd.ErrOrStderr()), report)
 			if err != nil {
 				return err
 			}

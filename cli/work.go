@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/ssh"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/commands/compare"
+	"github.com/capsize-raft/capsize/internal/commands/conform"
 	"github.com/capsize-raft/capsize/internal/commands/jobs"
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
@@ -22,7 +23,6 @@ import (
 // The commands hand over to these functions. They are variables only so that a test can see that each flag arrives.
 var (
 	harnessRun        = harness.RunOptions.Run
-	harnessConform    = harness.Conform
 	harnessDoctor     = harness.Doctor
 	harnessInspect    = harness.Inspect
 	harnessRedraw     = harness.Redraw
@@ -37,6 +37,7 @@ var (
 	searchRules = search.Rules
 	shrinkRun   = shrink.Run
 	bisectRun   = bisect.Run
+	conformRun  = conform.Run
 	compareRun  = compare.Run
 	nightlyRun  = nightly.Run
 	mergeNights = nightly.Merge

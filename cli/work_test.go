@@ -23,7 +23,7 @@ import (
 
 // workFunctions has a pointer to each variable of work.go.
 var workFunctions = map[string]any{
-	"harnessRun": &harnessRun, "harnessConform": &harnessConform, "harnessDoctor": &harnessDoctor,
+	"harnessRun": &harnessRun, "conformRun": &conformRun, "harnessDoctor": &harnessDoctor,
 	"harnessInspect": &harnessInspect, "harnessRedraw": &harnessRedraw, "judgeFile": &judgeFile,
 	"writeOrders": &writeOrders, "checkWorkload": &checkWorkload, "describePlan": &describePlan,
 	"buildForNamespace": &buildForNamespace, "newDebugSession": &newDebugSession, "searchRun": &searchRun, "searchRules": &searchRules,

@@ -6,11 +6,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/commands/conform"
 	"github.com/capsize-raft/capsize/internal/judge/ownchecks"
 	"github.com/capsize-raft/capsize/internal/run/customfault"
 	"github.com/capsize-raft/capsize/nemesis"
@@ -79,27 +77,4 @@ func hasOperation(dir Directory) bool {
 // addedCheckers returns the registered checkers, and those of the system file's checks.
 func (p *resolvedPlan) addedCheckers(dir Directory) []checkers.Checker {
 	return append(registeredCheckers(&p.Plan), ownchecks.Checkers(p.system.file, dir)...)
-}
-
-// conformChecks tests the checks of the system file on a short run without faults.
-func conformChecks(ctx context.Context, plan Plan, report func(conform.Finding)) error {
-	plan.TimeLimit = 2 * time.Second
-	run, err := RunOptions{Installed: true, OmitReports: true}.Run(ctx, plan)
-	if err != nil {
-		return err
-	}
-	for _, result := range run.Judgement.Results {
-		if !strings.HasPrefix(result.Checker, ownchecks.Prefix) {
-			continue
-		}
-		finding := conform.Finding{
-			Guarantee: result.Checker, Meaning: "the check completes, and finds nothing in a short run without faults",
-			Outcome: conform.Kept, Seen: result.Summary,
-		}
-		if result.Verdict != checkers.Valid {
-			finding.Outcome = conform.Broken
-		}
-		report(finding)
-	}
-	return ctx.Err()
 }

@@ -15,7 +15,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/internal/commands/conform"
 	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
@@ -99,7 +98,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-func TestDoctorAndConformUnlockAndRemoveTheirRun(t *testing.T) {
+func TestDoctorAndDeployUnlockAndRemoveTheirRun(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	broken := errors.New("no such program")
 	RegisterSystem("broken", System{
@@ -110,9 +109,9 @@ func TestDoctorAndConformUnlockAndRemoveTheirRun(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System = "broken"
 	_, doctorErr := Doctor(t.Context(), plan, io.Discard)
-	_, conformErr := Conform(t.Context(), plan, io.Discard, func(conform.Finding) {})
-	if !errors.Is(doctorErr, broken) || !errors.Is(conformErr, broken) {
-		t.Errorf("doctor: %v, conform: %v", doctorErr, conformErr)
+	deployErr := RunOptions{}.Deploy(t.Context(), plan, func(d Deployed) error { return d.StartWithoutFaults(t.Context()) })
+	if !errors.Is(doctorErr, broken) || !errors.Is(deployErr, broken) {
+		t.Errorf("doctor: %v, deploy: %v", doctorErr, deployErr)
 	}
 	if left, err := os.ReadDir(os.TempDir()); err != nil || len(left) > 0 {
 		t.Errorf("the temporary directory has %v, %v", left, err)

@@ -98,15 +98,6 @@ func (p *resolvedPlan) unsupported(client systems.KV, err error) string {
 		p.SystemFile, lists.Join(supported, ", ", workloads.Workload.Name))
 }
 
-// describedWorkloads returns the workloads whose operations the system file describes.
-func (p *resolvedPlan) describedWorkloads() ([]workloads.Workload, error) {
-	client, err := p.client()
-	if err != nil {
-		return nil, err
-	}
-	return p.fitting(func(w workloads.Workload) bool { return workloads.FitsByName(w, client) }), nil
-}
-
 func (p *resolvedPlan) fitting(fits func(workloads.Workload) bool) (found []workloads.Workload) {
 	for _, name := range Workloads() {
 		other := *p

@@ -156,7 +156,7 @@ func TestConformTriesEmergencies(t *testing.T) {
 			t.Parallel()
 			plan := primaryPlan(t, dir, bug, byTool)
 			plan.ReadyLimit = 5 * time.Second // for the guarantees that need a new leader
-			findings, err := harness.Conform(t.Context(), plan, io.Discard, func(conform.Finding) {})
+			findings, err := conform.Run(t.Context(), plan, io.Discard, func(conform.Finding) {})
 			if err != nil {
 				t.Fatal(err)
 			}

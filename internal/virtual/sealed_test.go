@@ -136,7 +136,7 @@ func TestConformTellsRightSequencesFaultsAndChecksFromWrongOnes(t *testing.T) {
 	} {
 		t.Run(string(want), func(t *testing.T) {
 			t.Parallel()
-			findings, err := harness.Conform(t.Context(), sealedPlan(t, "local", edits...), io.Discard, func(conform.Finding) {})
+			findings, err := conform.Run(t.Context(), sealedPlan(t, "local", edits...), io.Discard, func(conform.Finding) {})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -1,9 +1,9 @@
 // Package conform tests an adapter. A run's verdict is meaningful only if the adapter is correct: a client that reports
 // a timeout as a failure, or sends a request twice, makes a correct system look inconsistent.
 //
-// [Check] sends single requests to one cluster, and lets the nemesis perform single steps there. [Play] tests what the
-// clients report while the leader fails. That takes many requests, so each of its guarantees is a script in an ordinary
-// run, with a history and a report.
+// [Run] tests an adapter in two ways. It first sends single requests to one cluster, and lets the nemesis perform single
+// steps there. It then tests what the clients report while the leader fails. That takes many requests, so each of those
+// guarantees is a script in an ordinary run, with a history and a report.
 package conform
 
 import (
@@ -13,19 +13,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
-	"github.com/capsize-raft/capsize/workloads"
 )
 
-// Target is a running system, with the functions that control its nodes.
-type Target struct {
+// target is a running system, with the functions that control its nodes.
+type target struct {
+	// The Model of the claims is empty unless the system promises less than linearizability for its reads.
+	harness.Claims
 	System  systems.System
 	Cluster clusters.Cluster
 	// Status asks a node for its role and term. Nil: the system does not report them.
@@ -35,16 +36,6 @@ type Target struct {
 	// Serves waits until all nodes are ready and one has served. After an error it names a node that is not ready.
 	Serves func(ctx context.Context) (node string, err error)
 	Limit  time.Duration // for a node to serve requests after its start
-	// Workloads are those whose operations the adapter describes, besides reads, writes and compare-and-swaps.
-	Workloads []workloads.Workload
-	// Deletes is true if the clients delete keys.
-	Deletes bool
-	// Swapless is true if the clients must send no compare-and-swap.
-	Swapless bool
-	// Model is the consistency model of the reads, if the system promises less than linearizability.
-	Model consistency.Model
-	// Groups are the Raft groups that the adapter declares.
-	Groups systems.Groups
 	// Log calls each with the lines of a node's log, as far as they can be read. Nil: there are no logs.
 	Log func(ctx context.Context, node string, each func(line string))
 	// Storage reports where a node has written. Nil: the nodes have no data directory.
@@ -126,12 +117,12 @@ var withFaults = []guarantee{
 	{"groups-are-declared", "the adapter describes every Raft group of a node", groupsAreDeclared},
 }
 
-// Check tests the guarantees that are no scripts, and calls report with each finding.
-func Check(ctx context.Context, target Target, report func(Finding)) ([]Finding, error) {
+// checkTarget tests the guarantees that are no scripts, and calls report with each finding.
+func checkTarget(ctx context.Context, target target, report func(Finding)) ([]Finding, error) {
 	relays := newRelays(target.Cluster)
 	defer relays.close()
 	can := systems.CapabilitiesOf(target.System)
-	b := &bench{Target: target, capabilities: can, marks: marks.Of(can), relays: relays}
+	b := &bench{target: target, capabilities: can, marks: marks.Of(can), relays: relays}
 	var findings []Finding
 	all := slices.DeleteFunc(slices.Clone(withoutFaults), func(g guarantee) bool {
 		return !b.marks.InRegisters() && slices.Contains(ofRegisters, g.name)
@@ -169,7 +160,7 @@ const (
 
 // bench is the environment of the tests.
 type bench struct {
-	Target
+	target
 	capabilities systems.Capabilities
 	marks        marks.Marks // are the puts of the tests, and the reads of what these have written
 	unfinished   *sequence   // of the workload of the marks, without its final reads

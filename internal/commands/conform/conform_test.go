@@ -225,7 +225,7 @@ func (s *store) resume(name, fault string) error {
 	return s.nodes[name].start()
 }
 
-// try is [Target].Try.
+// try is [target].Try.
 func (s *store) try(_ context.Context, step schedule.Step, meanwhile func()) ([]histories.Event, string, error) {
 	heal, err := s.inject(step)
 	meanwhile()
@@ -350,7 +350,7 @@ func check(t *testing.T, bug string) map[string]Finding {
 	s := system.store
 	found := make(map[string]Finding)
 	report := func(f Finding) { found[f.Guarantee] = f }
-	findings, err := Check(context.Background(), Target{
+	findings, err := checkTarget(context.Background(), target{
 		System: system, Cluster: s, Try: s.try, Status: system.status, Limit: 5 * time.Second,
 		Linked: func(context.Context) (bool, error) { return bug != "goes around its links", nil },
 		Serves: func(ctx context.Context) (string, error) {
@@ -369,8 +369,8 @@ func check(t *testing.T, bug string) map[string]Finding {
 	if err != nil {
 		t.Fatal(err)
 	}
-	play := func(script string) (Played, error) { return newAdapter(t, bug).play(t.Context(), script) }
-	if err := Play(t.Context(), findings, play, report); err != nil {
+	play := func(script string) (played, error) { return newAdapter(t, bug).play(t.Context(), script) }
+	if err := playScripts(t.Context(), findings, play, report); err != nil {
 		t.Fatal(err)
 	}
 	return found

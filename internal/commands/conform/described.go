@@ -15,7 +15,7 @@ import (
 )
 
 // describedOf returns the guarantees of the sequences and the faults that a system file describes.
-func describedOf(target *Target) (all []guarantee) {
+func describedOf(target *target) (all []guarantee) {
 	if !target.Described {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 
 // emergenciesOf returns the guarantees of the emergencies that a system describes. They are tested last, because the
 // nodes may not serve afterwards.
-func emergenciesOf(target *Target) (all []guarantee) {
+func emergenciesOf(target *target) (all []guarantee) {
 	can := systems.CapabilitiesOf(target.System)
 	if can.Restore != nil {
 		meaning := "a cluster that is restored from a backup serves, and has the last write"

@@ -16,7 +16,7 @@ import (
 )
 
 // changesOf returns the guarantees of the maintenance and of the changes of members and leader that a system describes.
-func changesOf(target *Target) (all []guarantee) {
+func changesOf(target *target) (all []guarantee) {
 	if !target.Described {
 		return nil
 	}

@@ -45,7 +45,7 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 	if bug == "same ID" {
 		list[2].ID = 2
 	}
-	target := Target{
+	target := target{
 		System: changeable{System: system, list: list}, Cluster: s, Described: true,
 		Serves: func(context.Context) (string, error) { return "", nil },
 		Status: func(ctx context.Context, node string) (histories.Status, error) {
@@ -72,7 +72,7 @@ func brokenChanges(t *testing.T, fault, bug string) (broken []string) {
 	if len(all) != 7 {
 		t.Fatalf("%d guarantees", len(all))
 	}
-	b := &bench{Target: target}
+	b := &bench{target: target}
 	for _, g := range all {
 		outcome, seen := g.test(t.Context(), b)
 		if outcome != Kept {

@@ -11,8 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
-// Played is the run of a script.
-type Played struct {
+// played is the run of a script.
+type played struct {
 	History []histories.Event
 	// Headline says why the script has not been played to its end, if the history has no such attempt.
 	Headline string
@@ -20,9 +20,9 @@ type Played struct {
 	Keep func() (report string, err error)
 }
 
-// Play tests the guarantees that are scripts, each of which play runs on a new cluster. earlier has the findings of
-// [Check]. Only the script itself decides, because a system that is not linearizable may still be described correctly.
-func Play(ctx context.Context, earlier []Finding, play func(name string) (Played, error), report func(Finding)) error {
+// playScripts tests the guarantees that are scripts, each of which play runs on a new cluster. earlier has the findings of
+// [checkTarget]. Only the script itself decides, because a system that is not linearizable may still be described correctly.
+func playScripts(ctx context.Context, earlier []Finding, play func(name string) (played, error), report func(Finding)) error {
 	for _, script := range rules.Conformance {
 		played, err := play(script.Name)
 		if err != nil || ctx.Err() != nil {
@@ -42,7 +42,7 @@ func Play(ctx context.Context, earlier []Finding, play func(name string) (Played
 	return nil
 }
 
-func judgeScript(played Played) (Outcome, string) {
+func judgeScript(played played) (Outcome, string) {
 	attempts := evidence.Attempts(played.History)
 	if move, found := evidence.FirstMove(attempts, evidence.ScriptForbidden); found {
 		return Broken, move.Text

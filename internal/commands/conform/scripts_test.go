@@ -18,8 +18,8 @@ import (
 )
 
 // play plays a script on the store of an adapter, with the clients of a run.
-func (a *adapter) play(ctx context.Context, script string) (Played, error) {
-	played := Played{Keep: func() (string, error) { return "report.html", nil }}
+func (a *adapter) play(ctx context.Context, script string) (played, error) {
+	played := played{Keep: func() (string, error) { return "report.html", nil }}
 	var mu sync.Mutex
 	now := clock.Goroutines{Origin: time.Now()}
 	record := func(e histories.Event) histories.Event {
@@ -90,13 +90,13 @@ func TestAScriptThatDoesNotEndIsBrokenOnlyIfItsFaultsHaveWorked(t *testing.T) {
 	}
 	missed := histories.Event{Fault: &histories.Fault{Phase: histories.Missed}}
 	for _, c := range []struct {
-		played  Played
+		played  played
 		outcome Outcome
 		seen    string
 	}{
-		{Played{History: stalled}, Broken, "no write succeeded"},
-		{Played{History: append(stalled, missed)}, Untested, "no write succeeded"},
-		{Played{Headline: "the script needs three nodes"}, Untested, "the script needs three nodes"},
+		{played{History: stalled}, Broken, "no write succeeded"},
+		{played{History: append(stalled, missed)}, Untested, "no write succeeded"},
+		{played{Headline: "the script needs three nodes"}, Untested, "the script needs three nodes"},
 	} {
 		if outcome, seen := judgeScript(c.played); outcome != c.outcome || seen != c.seen {
 			t.Errorf("%s: %s, want %s: %s", outcome, seen, c.outcome, c.seen)
