@@ -12,19 +12,41 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/causes"
 )
 
-// Cause returns the likely cause of an invalid run; none for another verdict.
-func (r *Run) Cause() causes.Cause {
-	if r.Verdict != string(checkers.Invalid) {
-		return causes.Cause{}
+// Cause is the likely cause of a run, with its ground and its place in words.
+type Cause struct {
+	causes.Cause
+	// Certainty begins with "proven", "likely" or "possible", and gives the reason.
+	Certainty string
+	// LookAt names a part of the implementation. It is empty if the evidence points to none.
+	LookAt string
+}
+
+// Advice says in a sentence where to look. It returns "" if that is unknown.
+func (c Cause) Advice() string {
+	layers := c.Place.Layers
+	switch {
+	case c.LookAt == "":
+		return ""
+	case layers[0] == "":
+		return "Look at " + c.LookAt + "."
 	}
-	c := r.inGroup(r.shownGroup(r.deciding())).Likely()
+	return "Look at " + c.LookAt + " (layer: " + strings.TrimSuffix(strings.Join(layers[:], " or "), " or ") + ")."
+}
+
+// Cause returns the likely cause of an invalid run; none for another verdict.
+func (r *Run) Cause() Cause {
+	if r.Verdict != string(checkers.Invalid) {
+		return Cause{}
+	}
+	likely := r.inGroup(r.shownGroup(r.deciding())).Likely()
+	c := Cause{Cause: likely, Certainty: describeGround(likely), LookAt: describePlace(likely.Place)}
 	at := slices.IndexFunc(r.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
 	if at < 0 {
 		return c
 	}
 	crash := r.crashOf(&r.Results[at])
 	if crash != nil && crash.Place() != "" && !strings.Contains(c.LookAt, "("+filepath.Base(crash.Frame.File)+")") {
-		c.LookAt = strings.TrimSuffix(crash.Place()+", and at "+c.LookAt, ", and at ")
+		c.LookAt = andAt(crash.Place(), c.LookAt)
 	}
 	return c
 }
@@ -32,7 +54,7 @@ func (r *Run) Cause() causes.Cause {
 const findingAbove = "the finding above"
 
 // causeBelowHeadline returns the likely cause with a text that is on one line, and does not repeat the headline.
-func (r *Run) causeBelowHeadline() causes.Cause {
+func (r *Run) causeBelowHeadline() Cause {
 	c := r.Cause()
 	if c.Text != "" && strings.Contains(oneLine(r.Headline), oneLine(cmp.Or(c.Finding, c.Text))) {
 		c.Text = findingAbove
@@ -52,7 +74,7 @@ func (r *Run) furtherCause() string {
 
 // causeView is the likely cause on the page.
 type causeView struct {
-	causes.Cause
+	Cause
 	Section string // anchor of its evidence; empty: none
 	Loss    string // of data, before the crash that is the cause
 }
@@ -99,7 +121,7 @@ func (d *pageData) explain(files *nodeFiles) {
 }
 
 // isAboutCrash reports whether a cause is the crash with which the page begins.
-func (d *pageData) isAboutCrash(c causes.Cause) bool {
+func (d *pageData) isAboutCrash(c Cause) bool {
 	at := slices.IndexFunc(d.Results, func(result checkers.Result) bool { return result.Checker == c.Checker })
 	return at >= 0 && d.Crash.isSameAs(d.crashOf(&d.Results[at]))
 }
@@ -118,5 +140,5 @@ func (d *pageData) linked(c *crash, files *nodeFiles) *crash {
 	return c
 }
 
-// Ground returns how certain the cause is and why, without repeating the "likely" of the heading on the page.
-func (c *causeView) Ground() string { return strings.TrimPrefix(c.Certainty, "likely: ") }
+// Reason returns how certain the cause is and why, without repeating the "likely" of the heading on the page.
+func (c *causeView) Reason() string { return strings.TrimPrefix(c.Certainty, "likely: ") }

@@ -312,7 +312,7 @@ func (r *reading) installations(failure story.Failure, steps []story.Step) {
 // advice notes whether the likely cause names the layer of a mutant. Several runs of one bug count once.
 func (r *reading) advice(bug, layer string) {
 	cause := r.run.Cause()
-	if layer == "" || cause.Layers[0] == "" || !r.view.isFresh {
+	if layer == "" || cause.Place.Layers[0] == "" || !r.view.isFresh {
 		return
 	}
 	_, hint, _ := strings.Cut(cause.Advice(), "Look at ")
@@ -322,7 +322,7 @@ func (r *reading) advice(bug, layer string) {
 	if r.hints[hint] == nil {
 		r.hints[hint] = make(map[string]bool)
 	}
-	r.hints[hint][bug] = slices.Contains(cause.Layers[:], layer)
+	r.hints[hint][bug] = slices.Contains(cause.Place.Layers[:], layer)
 }
 
 // report fails the test for each kind of false statement, and for each hint that is wrong more than once in ten.

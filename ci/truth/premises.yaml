@@ -37,7 +37,7 @@
 # Causes
 - check: internal/judge/causes.firstFinding
   shows: Another checker has found a violation that is not later than the failure. No check connects the two.
-  phrases: ["likely: another violation is proven"]
+  phrases: ["likely: another violation is"]
 
 # Roles
 - check: internal/judge/timeline.readPolls
@@ -117,7 +117,7 @@
 - check: internal/judge/timeline.OriginOf
   shows: The node had a sign of a snapshot before its restart, its exit or its wrong answer.
   phrases: [restarts with a snapshot, restarted with a snapshot, restarted from a snapshot,
-    "possible: a snapshot may have become the state of", in between,
+    "possible: a snapshot may have become the state of %s in between", in between,
     "crashed after signs of a snapshot, and no node crashed without any",
     "likely: all nodes apply the same entries, so the restored state makes the difference"]
 
@@ -237,7 +237,7 @@
   phrases: [No %s succeeds at %s from %s to %s, No service from a quorum]
 - check: internal/judge/causes.unmetWithoutNode
   shows: A check has recorded that no write succeeded while it had taken that node away.
-  phrases: ["possible: the cluster had accepted a write with", had taken, "away from the healed cluster, and",
+  phrases: ["possible: the cluster had accepted a write with %s", had taken, "away from the healed cluster, and",
     accepted no write, had applied only %d of %d changes]
 
 # Demands. A sentence appears only if its check has recorded the demand with an error.

@@ -23,6 +23,7 @@ var wordingFiles = []string{
 	"internal/judge/story/*.go", "internal/judge/causes/*.go", "internal/judge/timeline/*.go", "internal/judge/verdict/title.go",
 	"internal/judge/verdict/blame.go", "internal/findings/demands/catalog.go", "checkers/violations.go",
 	"internal/checkers/service/liveness.go", "reports/illustrate.go", "reports/origin.go", "reports/finding.go",
+	"reports/grounds.go",
 }
 
 // premise is an entry of premises.yaml.
@@ -76,7 +77,7 @@ func TestAStatementIsAPhraseButAdviceIsNot(t *testing.T) {
 	const source = `package causes
 		func f() {
 			c.LookAt = "whether it waits"
-			c.saying(reported(node+" did not recover"), "n1").in(part("how it votes"))
+			c.saying(reported(node+" did not recover"), "n1")
 		}`
 	file, err := parser.ParseFile(token.NewFileSet(), "", source, 0)
 	if err != nil {
@@ -123,7 +124,7 @@ func declares(files []*ast.File, function string) bool {
 var (
 	twoWords = regexp.MustCompile(`[a-zA-Z]{2} [a-z]|[a-z] [a-z]{2}|^leaderless$`)
 	// noStatement matches the names under which the code has advice, patterns and the sentences of passed checks.
-	noStatement = regexp.MustCompile(`^(part|Compile|[lL]ookAt|catchUp|retries|majorityFirst|syncFirst|stateMachine|Met)$`)
+	noStatement = regexp.MustCompile(`^(Compile|[lL]ookAt|stateMachine|Met)$`)
 )
 
 // collectPhrases adds the strings of several words in a file, without the spaces and the punctuation around them.

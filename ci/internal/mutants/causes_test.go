@@ -130,19 +130,19 @@ type causeScore struct{ all, right, first, wrong int }
 func (s *causeScore) add(t *testing.T, mode string, m *Mutant, r *reports.Run) {
 	cause, outcome := r.Cause(), "absent"
 	s.all++
-	switch at := slices.Index(cause.Layers[:], m.Layer); {
+	switch at := slices.Index(cause.Place.Layers[:], m.Layer); {
 	case at == 0:
 		s.first++
 		fallthrough
 	case at > 0:
 		s.right++
 		outcome = "right"
-	case cause.Layers[0] != "":
+	case cause.Place.Layers[0] != "":
 		s.wrong++
 		outcome = "WRONG"
 	}
 	title, _ := reports.TitleOf(r)
-	t.Logf("%s|%s|%s|%s|%s|%s|%s", mode, outcome, m.Name, m.Layer, cause.Layers, title, cause.Text)
+	t.Logf("%s|%s|%s|%s|%s|%s|%s", mode, outcome, m.Name, m.Layer, cause.Place.Layers, title, cause.Text)
 }
 
 func (s causeScore) String() string {

@@ -73,10 +73,9 @@ func (r *Run) failedWrite() Cause {
 	}
 	value, _ := written(write)
 	c := Cause{
-		Certainty: "proven by the history: no other operation wrote that value",
-		LookAt:    "where the node, or its client, takes an error for proof that a request had no effect", At: v.At,
-		Layers: [2]string{server}, Mechanism: evidence.DeniedWrite, Node: write.Node,
-	}
+		Ground: ProvenByHistory,
+		At:     v.At, Mechanism: evidence.DeniedWrite, Node: write.Node,
+	}.in(part(FalseRefusals, server))
 	denied, returned := statement.Answer(write), statement.Answer(v.Core[reader])
 	said := statement.New(denied, fmt.Sprint("the write of ", value), "ended with a definite failure"+checkers.On(write))
 	c = c.saying(said.And(returned, ", but an operation"+checkers.On(v.Core[reader])+" found that value"))
@@ -87,20 +86,19 @@ func (r *Run) failedWrite() Cause {
 			"was turned away by "+lists.And(lists.Map(redirects, describe))))
 		c.Node = ""
 		c.suspect = redirects[0].Node
-		c.Certainty = "likely: no other operation wrote that value, but any node that received it may have executed it"
-		c.LookAt = "whether a node redirects a request that it has already proposed or forwarded; in a system file, the " +
-			"statuses 307 and 308 mean not-leader unless a rule says otherwise"
+		c.Ground = LikelyRedirected
+		c = c.in(part(Redirects, server))
 	case !r.isInCluster(write, v.Core[reader]):
 		c.Node = ""
 		c.suspect = write.Node
-		c.Certainty = "possible: that answer was right if the node which returned the value has a wrong state"
+		c.Ground = PossiblyWrongState
 		if write.Refused {
-			return c.in(part("whether both nodes have the same state, and "+retries, stateMachine, sessions))
+			return c.in(part(StatesAndRetries, stateMachine, sessions))
 		}
 	case write.Refused && write.Attempts > 1:
-		return c.in(part(retries, sessions))
+		return c.in(part(Retries, sessions))
 	case write.Refused:
-		return c.in(part("whether a refused operation changes the state, and "+retries, stateMachine, sessions))
+		return c.in(part(RefusalsAndRetries, stateMachine, sessions))
 	}
 	return c
 }
@@ -122,16 +120,14 @@ func (r *Run) redirectsOf(op histories.Operation) []histories.Attempt {
 	return lists.Filter(r.History[at].EarlierAttempts(), isRedirect)
 }
 
-const retries = "how the state machine recognises a request that it has already executed"
-
 // writtenTwice returns a cause if the checker has proven that a write took effect twice.
 func (r *Run) writtenTwice() Cause {
 	if len(r.Violations) == 0 || r.Violations[0].Anomaly != checkers.AppliedTwice {
 		return Cause{}
 	}
 	return Cause{
-		Certainty: "proven by the answers", At: r.Violations[0].At, Mechanism: evidence.RepeatedWrite,
-	}.saying(reported("a request was executed twice")).in(part(retries, sessions))
+		Ground: ProvenByAnswers, At: r.Violations[0].At, Mechanism: evidence.RepeatedWrite,
+	}.saying(reported("a request was executed twice")).in(part(Retries, sessions))
 }
 
 // needsQuorum reports whether an operation needs a quorum whatever the state is.
@@ -164,9 +160,9 @@ func (r *Run) minorityWrite() Cause {
 				said = said.And(statement.Answer(op), ", but that write is not part of the proof")
 			}
 			return Cause{
-				Certainty: "likely: the partition was active for the whole operation", At: op.Return,
+				Ground: LikelyPartitioned, At: op.Return,
 				Mechanism: evidence.CommitWithoutMajority, Node: op.Node,
-			}.saying(said).in(part(majorityFirst, server, replication))
+			}.saying(said).in(part(MajorityOfWrite, server, replication))
 		}
 	}
 	return Cause{}
@@ -206,33 +202,32 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 		return Cause{}
 	}
 	c := Cause{At: op.Return, Mechanism: evidence.UnconfirmedRead, Node: op.Node}
-	c = c.in(part("whether a node confirms a read with a majority before it answers, or else whether its lease ends "+
-		"before another node can be elected, also after a transfer or a restart", reads))
+	c = c.in(part(ReadConfirmation, reads))
 	if r.Timeline.HasClockFault(op.Node, op.Call) {
 		c.Mechanism = evidence.ClockLease
-		c.LookAt += ", and, since its clock was changed, whether that lease uses a monotonic clock"
+		c.Place.Aspects |= ChangedClock
 	}
 	answer := statement.Answer(op)
 	w, hasWrite := r.Timeline.DecisiveWrite(r.Violations[0])
 	if hasWrite && r.Timeline.ReportsUntil(op.Call)[op.Node].Role == "leader" {
 		stop := r.Timeline.StopAt(op.Node, w.Shown.Return)
 		if stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused {
-			c.Certainty = "likely: a paused leader does not notice that it is replaced"
-			c.LookAt += ", and whether that lease can outlast a pause"
+			c.Ground = LikelyPaused
+			c.Place.Aspects |= LongPause
 			paused, _ := stop.Records()
 			wasPaused := statement.New(paused, op.Node, "was paused at the time of the answer of "+checkers.NodeOf(w.Shown))
 			return c.saying(missedWrite(w), wasPaused)
 		}
 	}
 	if successor, found := r.successorOf(op); found {
-		c.Certainty = "likely: the roles are from polls of the nodes' status"
+		c.Ground = LikelyByRoles
 		said := statement.New(answer, op.Node, "answered a "+op.F).Dated()
 		return c.saying(said, r.lastStatus(op.Node, op.Call), successor.AsNewLeader("was").Dated())
 	}
 	if !r.isolated(op) {
 		return Cause{}
 	}
-	c.Certainty = "likely: the partition was active for the whole operation"
+	c.Ground = LikelyPartitioned
 	return c.saying(statement.New(answer, op.Node, "answered a "+op.F+cutOff))
 }
 
@@ -269,9 +264,8 @@ func (r *Run) oldValue() Cause {
 		return Cause{}
 	}
 	nodes := checkers.NodesOf(r.Violations[0].Suspects())
-	c := Cause{Certainty: "likely: nothing suggests that the write was lost", At: op.Return, Mechanism: evidence.EarlyRead}
-	p := part("whether a read waits until its node has applied every acknowledged write, and whether a write is "+
-		"acknowledged before its commit", reads, server)
+	c := Cause{Ground: LikelyNotLost, At: op.Return, Mechanism: evidence.EarlyRead}
+	p := part(AppliedBeforeRead, reads, server)
 	w, found := r.Timeline.DecisiveWrite(r.Violations[0])
 	if !found || len(nodes) != 1 {
 		who := cmp.Or(strings.Join(nodes, " or "), checkers.NodeOf(op))
@@ -279,7 +273,7 @@ func (r *Run) oldValue() Cause {
 	}
 	c = c.saying(missedWrite(w))
 	if e, isNew := r.electionAfter(w); isNew {
-		p = part("whether a new leader commits an entry of its own term before it answers a read", reads, server)
+		p = part(FirstCommit, reads, server)
 		return c.saying(e.Seen.AsNewLeader("was").Dated()).in(p)
 	}
 	return c.saying(r.lastStatus(w.Missed.Node, w.Missed.Call)).in(p)
@@ -340,9 +334,9 @@ func (r *Run) wrongResult() Cause {
 	c := Cause{At: v.At}.saying(reported("the bug may be outside of elections and replication"))
 	switch {
 	case r.tracesAreCorrect():
-		c.Certainty = "possible: no violation of Raft's invariants was found in the nodes' traces"
+		c.Ground = PossiblyByTraces
 	case r.calm():
-		c.Certainty = "possible: no fault was active during the proof, and none had ended a process"
+		c.Ground = PossiblyWithoutFault
 	default:
 		return Cause{}
 	}
@@ -350,13 +344,12 @@ func (r *Run) wrongResult() Cause {
 		return c // The node may have restored a wrong state, or given the answer to another request.
 	}
 	if r.retried() {
-		return c.in(part(retries+", since an operation of the proof was sent again", sessions, stateMachine))
+		return c.in(part(RetriesInProof, sessions, stateMachine))
 	}
 	if v.Anomaly == checkers.LostWrite && !r.calm() {
-		return c.in(part("whether a write is acknowledged before its commit, and whether the state machine keeps it", server,
-			stateMachine))
+		return c.in(part(AcknowledgedWrite, server, stateMachine))
 	}
-	return c.in(part("how the state machine executes and repeats the operations of the proof", stateMachine, sessions))
+	return c.in(part(Execution, stateMachine, sessions))
 }
 
 // retried reports whether a write of the first proof was sent more than once.

@@ -25,28 +25,27 @@ func (r *Run) inApplication() Cause {
 	}
 	if alone := pairs.Events(r.History, pairs.Alone); len(alone) > 0 && r.canExplain(alone[0], checkers.ClassSafety) {
 		return Cause{
-			Certainty: "proven: no other node can have had the change", At: alone[0].Time,
+			Ground: ProvenAlone, At: alone[0].Time,
 			Mechanism: evidence.CommitWithoutMajority,
-		}.saying(noted(alone[0])).in(part("whether the server waits for the commit of a change before it answers", server))
+		}.saying(noted(alone[0])).in(part(WaitForCommit, server))
 	}
-	const unconfirmed = "likely: it was seen in the state machine itself, but a correct one can do that too"
 	for _, c := range []struct {
-		f, key    string
-		explains  checkers.Class
-		certainty string
+		f, key   string
+		explains checkers.Class
+		ground   Ground
 	}{
-		{evidence.MachinesEvent, evidence.CommandsDiffer, checkers.ClassSafety, "proven by the commands"},
-		{evidence.MachinesEvent, evidence.SnapshotsConstant, checkers.ClassSafety, unconfirmed},
-		{evidence.MachinesEvent, evidence.SnapshotTooNew, checkers.ClassSafety, unconfirmed},
-		{evidence.MachinesEvent, evidence.RestoreDiffers, checkers.ClassSafety, unconfirmed},
-		{evidence.MachinesEvent, evidence.MachinesDiverged, checkers.ClassSafety, "proven by the results and the states"},
-		{evidence.MachinesEvent, evidence.StatesDiffer, checkers.ClassSafety, unconfirmed},
-		{evidence.AnswersEvent, evidence.AnswerChanged, checkers.ClassSafety, "likely: it does not change without that step"},
-		{evidence.MachinesEvent, evidence.MachineBlocked, checkers.ClassLiveness, "likely: the node was stuck at that time"},
+		{evidence.MachinesEvent, evidence.CommandsDiffer, checkers.ClassSafety, ProvenByCommands},
+		{evidence.MachinesEvent, evidence.SnapshotsConstant, checkers.ClassSafety, LikelyInMachine},
+		{evidence.MachinesEvent, evidence.SnapshotTooNew, checkers.ClassSafety, LikelyInMachine},
+		{evidence.MachinesEvent, evidence.RestoreDiffers, checkers.ClassSafety, LikelyInMachine},
+		{evidence.MachinesEvent, evidence.MachinesDiverged, checkers.ClassSafety, ProvenByResults},
+		{evidence.MachinesEvent, evidence.StatesDiffer, checkers.ClassSafety, LikelyInMachine},
+		{evidence.AnswersEvent, evidence.AnswerChanged, checkers.ClassSafety, LikelyAfterStep},
+		{evidence.MachinesEvent, evidence.MachineBlocked, checkers.ClassLiveness, LikelyStuck},
 	} {
 		found := evidence.Observations(r.History, c.f, c.key)
 		if len(found) > 0 && r.canExplain(found[0], c.explains) {
-			cause := Cause{Certainty: c.certainty, At: found[0].Since}.saying(noted(found[0]))
+			cause := Cause{Ground: c.ground, At: found[0].Since}.saying(noted(found[0]))
 			if c.explains == checkers.ClassLiveness { // the stacks do not say since when
 				cause.At = Untimed
 			}
@@ -54,7 +53,7 @@ func (r *Run) inApplication() Cause {
 				cause.Checker = c.f
 				cause.Finding = found[0].Error
 			}
-			return cause.in(part(evidence.ApplicationFindingOf(found[0]).LookAt, stateMachine))
+			return cause.in(stated(evidence.ApplicationFindingOf(found[0]).LookAt, stateMachine))
 		}
 	}
 	return Cause{}
@@ -85,7 +84,7 @@ func (r *Run) crashInApplication(end checkers.ProcessEnd, checker string) Cause 
 	if function == "" {
 		return Cause{}
 	}
-	c := r.exit(end).in(part(function+", which the Raft library had called", stateMachine))
+	c := r.exit(end).in(part(CalledFunction, stateMachine).of(function))
 	c.Checker = checker
 	restore := r.restoreBefore(end)
 	crashesWithoutRestore := func(f checkers.Finding) bool { return f.Exit != nil && r.restoreBefore(*f.Exit) == nil }
@@ -96,12 +95,12 @@ func (r *Run) crashInApplication(end checkers.ProcessEnd, checker string) Cause 
 	c.said = nil
 	c = c.saying(reported(restore.Node+" crashed after signs of a snapshot, and no node crashed without any"),
 		restore.Statement())
-	c.Certainty = "likely: all nodes apply the same entries, so the restored state makes the difference"
-	lookAt := "what Snapshot and Persist save, and whether Restore"
+	c.Ground = LikelyRestored
+	restoring := RestoreFunction
 	if strings.Contains(stack, "dragonboat") {
-		lookAt = "what SaveSnapshot saves, and whether RecoverFromSnapshot"
+		restoring = RecoverFunction
 	}
-	return c.in(part(lookAt+" rebuilds all that "+function+" needs", snapshot, stateMachine))
+	return c.in(part(restoring, snapshot, stateMachine).of(function))
 }
 
 // applyFunction matches the functions of a state machine that apply entries.

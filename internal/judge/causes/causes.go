@@ -1,7 +1,8 @@
 // Package causes names the likely cause of an invalid run. A checker reports a symptom, such as a stale read. The cause
 // is the earliest finding about a node or, without one, a pattern in the answers of the nodes. If neither shows a
 // mechanism, it is the event that the failed tests of a search have in common. A cause never changes a verdict, does
-// not follow the beginning of its violation, and says how sure it is.
+// not follow the beginning of its violation, and says how sure it is. Its [Place] and its [Ground] are kinds, which
+// package reports puts into words.
 //
 // An event that was merely near in time gives no advice. For example, a new leader's first commit is named only if the
 // missed write is from an earlier term, and a snapshot only if every node that crashed had its state from one.
@@ -29,12 +30,16 @@ import (
 type Cause struct {
 	// Text is empty if no cause was found.
 	Text string
-	// Certainty begins with "proven", "likely" or "possible", and gives the reason.
+	// Ground says how sure the cause is, and why.
+	Ground Ground
+	// GroundNode is the node that the ground concerns, if it needs one.
+	GroundNode string
+	// Certainty is the checker's own wording of that, if the ground is [ProvenByChecker].
 	Certainty string
-	// LookAt names a part of the implementation. It is empty if the evidence points to none.
-	LookAt string
-	// Layers are the one or two layers in which the bug most likely is. If the evidence fits more, both are empty.
-	Layers [2]string
+	// IsIndirect is true if the ground concerns an earlier violation than the one in the title.
+	IsIndirect bool
+	// Place is zero if the evidence points to no part of the implementation.
+	Place Place
 	// Checker names the checker whose finding is the cause. It is empty if the cause follows from the answers.
 	Checker string
 	At      time.Duration
@@ -86,17 +91,6 @@ const (
 	membership   = "membership"
 	reads        = "reads"
 )
-
-// Advice says where to look, in a sentence; "" if that is unknown.
-func (c Cause) Advice() string {
-	switch {
-	case c.LookAt == "":
-		return ""
-	case c.Layers[0] == "":
-		return "Look at " + c.LookAt + "."
-	}
-	return "Look at " + c.LookAt + " (layer: " + strings.TrimSuffix(strings.Join(c.Layers[:], " or "), " or ") + ")."
-}
 
 // scriptChecker is the name of the checker that judges what a script has seen.
 const scriptChecker = "script"
@@ -159,7 +153,7 @@ func (r *Run) Likely() Cause {
 	c.Began = s.began
 	if c.Checker != "" && c.Checker != s.checker { // an earlier finding is the cause
 		c.Began = min(c.Began, c.At)
-		c.Certainty = strings.Replace(c.Certainty, "proven", "likely: another violation is proven", 1)
+		c.IsIndirect = true
 	}
 	if seen := own.inApplication(); seen.Text != "" { // it was observed, which is better than what tests have in common
 		seen.Affected, seen.Began = c.Affected, c.Began
@@ -217,9 +211,8 @@ func (r *Run) isOfLaterExit(line checkers.Finding) bool {
 }
 
 // in returns the cause with its place.
-func (c Cause) in(p place) Cause {
-	c.LookAt, c.Layers = p.lookAt, [2]string{}
-	copy(c.Layers[:], p.layers)
+func (c Cause) in(p Place) Cause {
+	c.Place = p
 	return c
 }
 
@@ -247,24 +240,24 @@ func (r *Run) causeIn(f checkers.Finding) Cause {
 	case v != nil:
 		text := fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation)
 		return Cause{
-			Certainty: f.Certainty, At: r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
+			Ground: ProvenByChecker, Certainty: f.Certainty, At: r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
 		}.saying(reported(text)).in(r.placeOf(f, *v, r.TimeOf(*v)))
 	case f.Leaders != nil:
 		return r.twoLeaders(f)
 	case f.Exit != nil:
 		return r.exit(*f.Exit)
 	case f.Line != nil && !r.isOfLaterExit(f):
-		c := Cause{Certainty: "likely: a correct node logs no such line", At: Untimed, Finding: f.Line.Text}
+		c := Cause{Ground: LikelyByLine, At: Untimed, Finding: f.Line.Text}
 		return c.saying(reported(f.Line.Node + " logged: " + f.Line.Text))
 	case f.LookAt != "":
-		c := Cause{Certainty: f.Certainty, At: Untimed, Finding: f.Text}
-		return c.saying(reported(f.Text)).in(part(f.LookAt, f.Layers...))
+		c := Cause{Ground: ProvenByChecker, Certainty: f.Certainty, At: Untimed, Finding: f.Text}
+		return c.saying(reported(f.Text)).in(stated(f.LookAt, f.Layers...))
 	}
 	if move, isViolated := r.scriptViolation(f); isViolated {
 		return Cause{
-			Certainty: "proven by the script's observations", At: move.At, Finding: f.Text,
+			Ground: ProvenByScript, At: move.At, Finding: f.Text,
 			Mechanism: evidence.CommitWithoutMajority,
-		}.saying(reported(f.Text)).in(part("how many acknowledgements a leader needs for a commit", replication))
+		}.saying(reported(f.Text)).in(part(CommitCount, replication))
 	}
 	return Cause{}
 }
@@ -280,7 +273,7 @@ func (r *Run) scriptViolation(f checkers.Finding) (evidence.Move, bool) {
 // twoLeaders returns the cause for two leaders of one term, dated to the first report of the second leader.
 func (r *Run) twoLeaders(f checkers.Finding) Cause {
 	text := fmt.Sprintf("%s were leaders of the same term %d.", strings.Join(f.Nodes, " and "), f.Leaders.Term)
-	c := Cause{Certainty: f.Certainty, At: Untimed}.saying(reported(text))
+	c := Cause{Ground: ProvenByChecker, Certainty: f.Certainty, At: Untimed}.saying(reported(text))
 	claims := r.Timeline.LeadersOf(f.Leaders.Term)
 	if len(claims) > 1 && claims[1].Seen.Record.Exists() {
 		_, c.At = claims[1].Seen.Record.Span()
@@ -300,12 +293,10 @@ func (r *Run) withVotes(c Cause, first, second timeline.Election) Cause {
 	for _, crash := range slices.Backward(crashes) {
 		c.Mechanism = evidence.ForgottenVote
 		c.suspect = onlyOne(slices.Compact(lists.Map(crashes, func(other timeline.Crash) string { return other.Node })))
-		return c.saying(crash.Statement()).in(part("whether the vote and the term are synced before a node answers, and "+
-			"restored at a start", consensus, storage))
+		return c.saying(crash.Statement()).in(part(SyncOfVote, consensus, storage))
 	}
 	c.Mechanism = evidence.TwoLeaders
-	return c.in(part("whether a candidate counts only votes of its current term, and a node votes once in a term",
-		consensus))
+	return c.in(part(VoteCount, consensus))
 }
 
 // mechanismOf returns the mechanism of a violated invariant, if it has only one.
@@ -334,7 +325,7 @@ func (r *Run) exit(end checkers.ProcessEnd) Cause {
 	if !strings.HasPrefix(text, end.Node) {
 		text = end.Node + ": " + text
 	}
-	c := Cause{At: end.Time, Certainty: "likely: the first exit that no fault explains"}
+	c := Cause{At: end.Time, Ground: LikelyFirstExit}
 	c = c.saying(reported("by " + checkers.Clock(end.Time) + " " + text))
 	c = c.in(r.placeOfExit(text, end.Time))
 	if stop := r.Timeline.StoppedBy(end.Node, end.Time); stop != nil {

@@ -77,7 +77,7 @@ func TestTheLikelyCause(t *testing.T) {
 		"no traces": {Run{Violations: []checkers.Violation{{}}, Results: []checkers.Result{{Verdict: checkers.Valid, Evidence: &checkers.InvariantsEvidence{}}}}, "", ""},
 	} {
 		got := c.run.Likely()
-		if !strings.Contains(got.Text, c.text) || !strings.HasPrefix(got.Certainty, c.sure) || c.text == "" && got.Text != "" {
+		if !strings.Contains(got.Text, c.text) || !strings.HasPrefix(degreeOf(got), c.sure) || c.text == "" && got.Text != "" {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -142,7 +142,7 @@ func TestExitsAndStallsNameALayerOnlyIfTheirEvidenceDoes(t *testing.T) {
 		"the leader is behind":             {stall(4, 9), [2]string{}},
 		"the silent node reported nothing": {stall(9, 0), [2]string{}},
 	} {
-		if got := c.run.Likely(); got.Text == "" || got.Layers != c.want {
+		if got := c.run.Likely(); got.Text == "" || got.Place.Layers != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -157,7 +157,7 @@ func TestAStallPointsToElectionsIfItsLeaderHearsNoQuorum(t *testing.T) {
 			Results: invalid(&checkers.ServingEvidence{Silent: []checkers.Silence{silence}}),
 			History: []histories.Event{status(1, "n1", "leader", 2), {Time: silence.From, Fault: cut}},
 		}
-		if got := r.Likely(); got.Text == "" || (got.Layers[0] == consensus) != blamed {
+		if got := r.Likely(); got.Text == "" || (got.Place.Layers[0] == consensus) != blamed {
 			t.Errorf("%s: %+v", links, got)
 		}
 	}
@@ -222,9 +222,9 @@ func TestTheAdviceForAFallingTermSpeaksOfStartsOnlyAfterARestart(t *testing.T) {
 		r := missed(c.history...)
 		r.Violations = nil
 		r.Results = invalid(&checkers.InvariantsEvidence{Report: invariants.Report{Violations: []invariants.Violation{c.violation}}})
-		advice := r.Likely().Advice()
-		if strings.Contains(advice, "stored") != c.restarted || strings.Contains(advice, "running node") == c.restarted {
-			t.Errorf("%s: %s", name, advice)
+		place := r.Likely().Place
+		if strings.Contains(place.Detail, "stored") != c.restarted || (place.Part == RunningTerm) == c.restarted {
+			t.Errorf("%s: %+v", name, place)
 		}
 	}
 }
@@ -235,7 +235,7 @@ func TestAnExitAtTheStartPointsToStorage(t *testing.T) {
 		restart.Fault.Phase = histories.Heal
 		r := missed(fault(3, name, "", "n1"), restart)
 		r.Results = invalid(&checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Node: "n1", Time: 4 * time.Second, Text: "EOF"}}})
-		if got := r.Likely(); got.Text == "" || got.Layers[0] != want {
+		if got := r.Likely(); got.Text == "" || got.Place.Layers[0] != want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -325,11 +325,24 @@ func TestTheAffectedNodeOfAnOutageIsItsLeader(t *testing.T) {
 }
 
 func TestTheAdviceOfAnyCheckerIsShownUnlessItsFindingFollowsTheViolation(t *testing.T) {
-	for second, want := range map[time.Duration]string{3: "Look at the queue (layer: server).", 11: ""} {
+	for second, want := range map[time.Duration]Place{3: stated("the queue", server), 11: {}} {
 		f := checkers.Finding{From: second * time.Second, Text: "it is full", LookAt: "the queue", Layers: []string{server}}
 		r := Run{Violations: stale("n1"), Results: []checkers.Result{invalid(nil)[0].WithFindings(f)}}
-		if got := r.Likely().Advice(); got != want {
-			t.Errorf("with a finding at %d s: got %q, want %q", second, got, want)
+		if got := r.Likely().Place; got != want {
+			t.Errorf("with a finding at %d s: got %+v, want %+v", second, got, want)
 		}
 	}
+}
+
+// degreeOf returns the word with which a report says how sure a cause is, or "" if there is no cause.
+func degreeOf(c Cause) string {
+	switch {
+	case c.Ground == 0:
+		return ""
+	case c.Ground.IsProof() && !c.IsIndirect:
+		return "proven"
+	case c.Ground < PossiblySnapshot:
+		return "likely"
+	}
+	return "possible"
 }

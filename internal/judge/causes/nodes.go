@@ -31,10 +31,9 @@ func (r *Run) differentStatesOfOneLog() Cause {
 		return Cause{}
 	}
 	if slices.ContainsFunc(r.Nodes, r.hasInstalledSnapshot) {
-		return c.in(part("whether applying an entry is deterministic, and whether a snapshot restores the same state",
-			stateMachine, snapshot))
+		return c.in(part(DeterminismAndRestore, stateMachine, snapshot))
 	}
-	return c.in(part("whether applying an entry is deterministic", stateMachine))
+	return c.in(part(Determinism, stateMachine))
 }
 
 func (r *Run) hasInstalledSnapshot(node string) bool {
@@ -57,7 +56,7 @@ func (r *Run) differentStates() Cause {
 		groups = append(groups, strings.Join(nodes, " "))
 	}
 	slices.Sort(groups)
-	c := Cause{Certainty: "proven by the nodes' states; it is unknown since when", Checker: f.Checker, At: Untimed}
+	c := Cause{Ground: ProvenByStates, Checker: f.Checker, At: Untimed}
 	return c.saying(reported("the nodes have diverged in " + f.Difference.Part + ": " + strings.Join(groups, " | ")))
 }
 
@@ -71,7 +70,7 @@ func (r *Run) stall() Cause {
 		// A later outage cannot have caused the wrong answer that the report is about.
 		return Cause{}
 	}
-	c := Cause{Certainty: "possible: concluded from polls of the nodes' status", Checker: f.Checker, At: f.Stall.SteadyTo}
+	c := Cause{Ground: PossiblyByPolls, Checker: f.Checker, At: f.Stall.SteadyTo}
 	from := f.Stall.SteadyFrom
 	silent := f.Stall.Nodes
 	after := r.Timeline.ReportsUntil(c.At)
@@ -85,7 +84,7 @@ func (r *Run) stall() Cause {
 	if lacking := r.Timeline.Unreplicated(silent, from, c.At); len(lacking) > 0 && !hasNoLeader {
 		c = c.saying(statement.New(statement.Files(c.At), "No new write", "was seen in the files of "+lists.And(lacking)))
 		c.Mechanism = evidence.StalledReplication
-		c = c.in(part(catchUp, replication, snapshot))
+		c = c.in(part(CatchUp, replication, snapshot))
 	}
 	c.At = from
 	return c
@@ -93,7 +92,7 @@ func (r *Run) stall() Cause {
 
 // leadership compares the statuses of the connected nodes at the beginning and the end of a stall. A node that is cut
 // off raises its term without any effect on them.
-func (r *Run) leadership(from, to time.Duration, silent []string) (statement.Statement, place, evidence.Mechanism) {
+func (r *Run) leadership(from, to time.Duration, silent []string) (statement.Statement, Place, evidence.Mechanism) {
 	before, after := r.Timeline.ReportsUntil(from), r.Timeline.ReportsUntil(to)
 	var first, last uint64
 	var leader, outsider string
@@ -125,21 +124,21 @@ func (r *Run) leadership(from, to time.Duration, silent []string) (statement.Sta
 	switch {
 	case len(elected) > usualElections:
 		// Timers, lost heartbeats and a log that is never repaired all look like this, so there is no advice.
-		return polls(fmt.Sprintf("showed at least %d elections", len(elected))), place{}, ""
+		return polls(fmt.Sprintf("showed at least %d elections", len(elected))), Place{}, ""
 	case last > first+usualElections:
 		return polls(fmt.Sprintf("showed the highest term of the connected nodes rise from %d to %d", first, last)),
-			part("why votes are rejected, and what makes a leader step down or a follower campaign", consensus),
+			part(RejectedVotes, consensus),
 			evidence.StalledElection
 	case leader == "" && areTermsApart(after, silent):
 		return polls("ended without a leader, and with different terms"),
-			part("whether the rejection of a vote or pre-vote makes the candidate adopt the higher term", consensus),
+			part(TermOfRejection, consensus),
 			evidence.UnlearnedTerm
 	case leader == "":
 		// Nothing shows whether the nodes do not campaign, or reject each other.
-		return polls("ended without a node that claimed to lead"), place{}, evidence.StalledElection
+		return polls("ended without a node that claimed to lead"), Place{}, evidence.StalledElection
 	case r.Timeline.IsIsolated(leader, from, to):
 		return polls("ended with " + leader + " as the leader, although it was cut off from a majority"),
-			part("whether a leader steps down when no quorum answers it, and why the others do not replace it", consensus),
+			part(StepDown, consensus),
 			evidence.StalledElection
 	}
 	return polls("ended with " + leader + " as the leader"), r.placeOfSilence(leader, silent), evidence.StalledReplication
@@ -177,8 +176,6 @@ func areTermsApart(nodes map[string]timeline.Report, names []string) bool {
 	return len(terms) > 0 && slices.Max(terms) >= slices.Min(terms)+2
 }
 
-const catchUp = "how the log of a follower is repaired and catches up: nextIndex, snapshots and their connections"
-
 // lastStates returns the last state that each node of a single group had reported until a time.
 func (r *Run) lastStates(until time.Duration) map[string]*histories.Event {
 	states := make(map[string]*histories.Event)
@@ -199,17 +196,17 @@ func newestOf(states map[string]*histories.Event) (index uint64) {
 }
 
 // placeOfSilence compares how much the leader and the silent nodes had applied at the end of the run.
-func (r *Run) placeOfSilence(leader string, silent []string) place {
+func (r *Run) placeOfSilence(leader string, silent []string) Place {
 	states := r.lastStates(Untimed)
 	unknown := func(node string) bool { return states[node] == nil }
 	lags := func(node string) bool { return states[node].State.At < newestOf(states) }
 	switch {
 	case unknown(leader) || slices.ContainsFunc(silent, unknown) || lags(leader):
-		return place{} // Nothing shows whether a follower lags, or a request waits for something else.
+		return Place{} // Nothing shows whether a follower lags, or a request waits for something else.
 	case slices.ContainsFunc(silent, lags):
-		return part(catchUp, replication, snapshot)
+		return part(CatchUp, replication, snapshot)
 	case slices.Contains(silent, leader):
-		return place{} // A leader can wait for anything, and can also refuse its requests.
+		return Place{} // A leader can wait for anything, and can also refuse its requests.
 	}
-	return part("how a follower passes on a request, and what it does if no answer comes", reads, server)
+	return part(Forwarding, reads, server)
 }

@@ -18,55 +18,84 @@ import (
 
 // withShared lets a cause follow from what the failed tests have in common, unless the run itself shows the mechanism.
 func (r *Run) withShared(c Cause, s symptom) Cause {
-	decisive := lists.Filter(r.Shared, evidence.SharedEvent.IsDecisive)
-	if len(decisive) == 0 {
+	e, isOfTimeline, isShared := r.sharedEvent()
+	if !isShared || showsMechanism(c, s) {
 		return c
 	}
-	e, isOfTimeline := evidence.DecisiveEvent(decisive)
-	if !isOfTimeline {
-		e = decisive[0]
-		if e.Kind != "" { // it is no better than another event
-			return c
-		}
+	if isOfTimeline {
+		c.Origin = r.originAt(e)
 	}
-	isFinding := c.Checker != "" && (c.Checker != s.checker || s.kind == otherSymptom)
-	showsMechanism := s.kind != stall && !slices.Contains(symptomatic, c.Mechanism)
-	if isFinding && c.LookAt != "" || showsMechanism {
-		return c
-	}
-	shown := statement.Comparison(e.At)
-	before := statement.New(shown, e.LoggedBy, fmt.Sprintf("logged %q", words.Short(e.Line, maxQuote))).Dated()
-	if isOfTimeline { // Only an origin has a record of its time.
-		before = statement.New(shown, e.Node, e.Did)
-		if c.Origin = r.originAt(e); c.Origin != nil {
-			before = statement.New(c.Origin.Record, e.Node, e.Did).Dated()
-		}
-		if c.Origin != nil && (c.Origin.Kind == timeline.MemberChange || c.Origin.Kind.IsSnapshot()) {
-			before = c.Origin.Statement()
-		}
-	}
-	if s.kind != crash || isFinding { // A report has the output of a crash above the cause.
+	before := statementOf(e, isOfTimeline, c.Origin)
+	if s.kind != crash || isFinding(c, s) { // A report has the output of a crash above the cause.
 		before = before.Then(c.statement())
 	}
 	c.said = nil
 	c = c.saying(before)
 	c.Finding = ""
-	c.Certainty = "likely: nearly all failed tests have such an event before they fail, but at most half of the others"
+	c.Ground = LikelyShared
 	c.At = e.At
-	if c.Origin != nil && c.Origin.Kind == timeline.Restart && s.kind == crash && c.LookAt != "" {
-		return c // The reason for the exit says more than the restart that reveals it.
+	return c.in(placeAfterShared(e, c, s))
+}
+
+// sharedEvent returns the event that sets the failed tests apart from the others, if there is one. It is either an event
+// of the timeline or a log line.
+func (r *Run) sharedEvent() (e evidence.SharedEvent, isOfTimeline, found bool) {
+	decisive := lists.Filter(r.Shared, evidence.SharedEvent.IsDecisive)
+	if len(decisive) == 0 {
+		return e, false, false
 	}
+	if e, isOfTimeline := evidence.DecisiveEvent(decisive); isOfTimeline {
+		return e, true, true
+	}
+	isLine := decisive[0].Kind == "" // An event of any other kind is no better than the rest.
+	return decisive[0], false, isLine
+}
+
+// isFinding reports whether a cause is what a checker has found, and says more than the symptom.
+func isFinding(c Cause, s symptom) bool {
+	differsFromSymptom := c.Checker != s.checker || s.kind == otherSymptom
+	return c.Checker != "" && differsFromSymptom
+}
+
+// showsMechanism reports whether the run's own cause says more than a comparison of tests could.
+func showsMechanism(c Cause, s symptom) bool {
+	if isFinding(c, s) && c.Place.IsKnown() {
+		return true
+	}
+	return s.kind != stall && !slices.Contains(symptomatic, c.Mechanism)
+}
+
+// statementOf returns what happened at a shared event. Only an origin, which may be nil, has a record of its time.
+func statementOf(e evidence.SharedEvent, isOfTimeline bool, origin *timeline.Origin) statement.Statement {
+	shown := statement.Comparison(e.At)
+	switch {
+	case !isOfTimeline:
+		return statement.New(shown, e.LoggedBy, fmt.Sprintf("logged %q", words.Short(e.Line, maxQuote))).Dated()
+	case origin == nil:
+		return statement.New(shown, e.Node, e.Did)
+	case origin.Kind == timeline.MemberChange, origin.Kind.IsSnapshot():
+		return origin.Statement()
+	}
+	return statement.New(origin.Record, e.Node, e.Did).Dated()
+}
+
+// placeAfterShared returns the place of a cause that follows from a shared event.
+func placeAfterShared(e evidence.SharedEvent, c Cause, s symptom) Place {
 	if c.Origin != nil {
-		return c.in(placeAfter(c.Origin, c, s))
+		isCrashAtRestart := c.Origin.Kind == timeline.Restart && s.kind == crash
+		if isCrashAtRestart && c.Place.IsKnown() {
+			return c.Place // The reason for the exit says more than the restart that reveals it.
+		}
+		return placeAfter(c.Origin, c, s)
 	}
-	lookAt := "what the nodes do after " + e.Kind
-	if e.Line != "" {
-		lookAt = fmt.Sprintf("what follows the code that logs %q", words.Short(e.Line, maxQuote))
+	p := c.Place
+	if s.kind == stall { // The place of a stall follows only from the roles.
+		p = Place{}
 	}
-	if c.LookAt != "" && s.kind != stall { // the advice for a stall follows only from the roles
-		lookAt += ", and at " + c.LookAt
-	}
-	return c.in(part(lookAt))
+	p.Layers = [2]string{}
+	p.AfterEvent = e.Kind
+	p.AfterLine = words.Short(e.Line, maxQuote)
+	return p
 }
 
 // symptomatic are the mechanisms that say only what the answers show, which bugs in many places can cause.
@@ -103,12 +132,15 @@ func (r *Run) failedStart(c Cause, end checkers.ProcessEnd, stop *timeline.Fault
 	}
 	c.said = nil
 	c = c.saying(c.Origin.Statement(), reported(end.Node+" had exited by "+checkers.Clock(c.At)))
-	if c.LookAt != "" || c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
+	if c.Place.IsKnown() {
+		return c
+	}
+	if c.Origin.Kind == timeline.Restart && !r.failsOnItsFiles(end, c.Origin) {
 		return c
 	}
 	if c.Origin.Kind == timeline.Restart && c.Origin.Damage == nil && !stop.Damages() && namesSnapshot(end) {
 		// No fault has changed the files, so the node rejects the snapshot as it has written it.
-		return c.in(part("what a snapshot contains, and how a start restores it", snapshot, stateMachine))
+		return c.in(part(SnapshotAtStart, snapshot, stateMachine))
 	}
 	return c.in(placeAfter(c.Origin, c, symptom{kind: crash}))
 }
@@ -167,66 +199,59 @@ func (r *Run) acrossSnapshot(c Cause, s symptom) Cause {
 		mechanism = evidence.UnsyncedSnapshot
 	}
 	c = Cause{
-		Certainty: "possible: a snapshot may have become the state of " + o.Node + " in between",
-		At:        o.At, Mechanism: mechanism, Origin: o,
+		Ground: PossiblySnapshot, GroundNode: o.Node, At: o.At, Mechanism: mechanism, Origin: o,
 	}.saying(missedWrite(w), o.Statement())
 	return c.in(placeAfter(o, c, s))
 }
 
 // placeAfter returns the part of an implementation that handles an origin.
-func placeAfter(o *timeline.Origin, c Cause, s symptom) place {
+func placeAfter(o *timeline.Origin, c Cause, s symptom) Place {
 	switch o.Kind {
 	case timeline.MemberChange:
-		return part("how a node applies a change of the members, and which members it then connects to and counts",
-			membership)
+		return part(MemberChange, membership)
 	case timeline.Installation:
 		return placeOfInstallation(c, s)
 	case timeline.OwnSnapshot:
-		return part("how a node takes a snapshot and compacts its log", snapshot, replication)
+		return part(Compaction, snapshot, replication)
 	case timeline.SentSnapshot:
-		return part("how a leader sends a snapshot", snapshot)
+		return part(SendingSnapshot, snapshot)
 	case timeline.FailedSnapshot:
-		return part("what the nodes do after a snapshot has failed", snapshot, replication)
+		return part(FailedSnapshot, snapshot, replication)
 	}
 	return placeOfRecovery(o, c)
 }
 
-func placeOfInstallation(c Cause, s symptom) place {
+func placeOfInstallation(c Cause, s symptom) Place {
 	switch {
 	case c.Mechanism == evidence.EarlyRead:
-		return part("whether a read waits until a snapshot is installed, and whether that can be older than the state",
-			reads, snapshot)
+		return part(ReadAtInstallation, reads, snapshot)
 	case s.kind == stall:
-		return part("the log, the term and the members of a follower after it has installed a snapshot, and the leader's "+
-			"nextIndex then", snapshot, replication)
+		return part(StateAfterInstallation, snapshot, replication)
 	case s.kind == crash:
-		return part("how a follower installs a snapshot, and what remains of its log", snapshot, replication)
+		return part(Installation, snapshot, replication)
 	}
-	return part("what a snapshot contains, whether it replaces all of a follower's state, and whether it can be older "+
-		"than that", snapshot, stateMachine)
+	return part(InstalledState, snapshot, stateMachine)
 }
 
 // placeOfRecovery returns the place for a restart or a damage.
-func placeOfRecovery(o *timeline.Origin, c Cause) place {
+func placeOfRecovery(o *timeline.Origin, c Cause) Place {
 	damage := o.Damage
 	if o.Kind == timeline.Damage {
 		damage = &o.Change
 	}
 	switch {
 	case damage != nil && damage.Fault.Tears():
-		return part("whether a start accepts a torn record at the end of the log, and removes it before the next append",
-			storage)
+		return part(TornRecord, storage)
 	case damage != nil:
-		return part("what a node does after an error of its disk, and what a start makes of the files", storage)
+		return part(DiskError, storage)
 	case o.Snapshot != nil && o.Fault.LosesPower:
-		return part("whether a snapshot and its directory are synced before the log is compacted, and how a start "+
-			"combines the two", storage, snapshot)
+		return part(SyncOfSnapshot, storage, snapshot)
 	case o.Snapshot != nil:
-		return part("what a snapshot contains, and how a start combines it with the log", snapshot, storage)
+		return part(SnapshotAndLog, snapshot, storage)
 	case o.Fault.LosesPower && c.Mechanism == evidence.FailedStart:
-		return part("what is synced before a crash, and whether a start accepts a file that is empty or torn", storage)
+		return part(FilesAtStart, storage)
 	case o.Fault.LosesPower:
-		return part(syncFirst, storage)
+		return part(SyncOfLog, storage)
 	}
-	return part("what a node writes before it answers, and what a start restores", storage)
+	return part(WritesBeforeAnswer, storage)
 }

@@ -13,26 +13,18 @@ import (
 )
 
 // mechanismPlaces has the part of Raft that prevents each way of losing a write.
-var mechanismPlaces = map[evidence.Mechanism]place{
-	evidence.CommitWithoutMajority: part(majorityFirst, server, replication),
-	evidence.StaleMatchIndex: part("whether a new leader resets matchIndex, and ignores acknowledgements of earlier terms",
-		replication),
-	evidence.OverwrittenRequest: part("whether a waiting request checks the term of the entry applied at its index",
-		server),
-	evidence.OldEntryCounted: part("whether a leader commits entries of earlier terms by counting, as in figure 8",
-		replication),
-	evidence.OldLeaderAccepted: part("whether a follower keeps its term, and rejects the appends of an earlier one",
-		consensus, storage),
-	evidence.OutdatedLeader: part("how voters compare logs (last term, then length), which votes a candidate counts, "+
-		"and whether a voter has truncated the entry", consensus, replication),
-	evidence.EntryRemoved: part("whether a follower truncates its log only at a conflict, even for a late message",
-		replication, snapshot),
-	evidence.Unsynced: part(syncFirst, storage),
-	evidence.UnsyncedSnapshot: part("whether a snapshot or a new log file, and its directory, are synced before the old "+
-		"log is removed", storage, snapshot),
-	evidence.LostAtRestart: part("what a node writes before it acknowledges an entry, and what a start restores", storage),
-	evidence.NotApplied: part("whether a follower commits only entries that match the leader's, and which it truncates "+
-		"or skips", replication, snapshot),
+var mechanismPlaces = map[evidence.Mechanism]Place{
+	evidence.CommitWithoutMajority: part(MajorityOfWrite, server, replication),
+	evidence.StaleMatchIndex:       part(MatchIndex, replication),
+	evidence.OverwrittenRequest:    part(WaitingRequest, server),
+	evidence.OldEntryCounted:       part(EarlierTerms, replication),
+	evidence.OldLeaderAccepted:     part(OldAppends, consensus, storage),
+	evidence.OutdatedLeader:        part(LogComparison, consensus, replication),
+	evidence.EntryRemoved:          part(Truncation, replication, snapshot),
+	evidence.Unsynced:              part(SyncOfLog, storage),
+	evidence.UnsyncedSnapshot:      part(SyncOfNewFiles, storage, snapshot),
+	evidence.LostAtRestart:         part(WritesBeforeAcknowledgement, storage),
+	evidence.NotApplied:            part(FollowerCommit, replication, snapshot),
 }
 
 // lostWrite follows a write that a node has missed for good: who stored it, who acknowledged it, and who was elected
@@ -60,12 +52,12 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if c.Text == "" {
 		return Cause{}
 	}
-	c.Certainty = "possible: the history suggests it, but no file shows where the write was"
+	c.Ground = PossiblyByHistory
 	if w.IsFollowed {
 		said := storesOf(w).Then(c.statement())
 		c.said = nil
 		c = c.saying(said)
-		c.Certainty = "likely: the nodes' files were searched for the key"
+		c.Ground = LikelyByFiles
 	} else {
 		c.suspect = c.Node
 		c.Node = ""
@@ -73,7 +65,7 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	if c.Origin != nil {
 		return c.in(placeAfter(c.Origin, c, symptom{}))
 	}
-	if c.LookAt != "" {
+	if c.Place.IsKnown() {
 		return c
 	}
 	return c.in(mechanismPlaces[c.Mechanism])
@@ -211,8 +203,7 @@ func (r *Run) outdatedLeader(w *timeline.Write, successor timeline.Election, hol
 	voters := r.votersOf(successor, r.Nodes)
 	if others := slices.DeleteFunc(slices.Clone(voters), hasCompacted); len(others) < len(voters) &&
 		!r.Timeline.IsMajorityAt(others, successor.At) {
-		c = c.in(part("how voters compare logs, and whether a compacted log has the last index and term of its snapshot",
-			consensus, snapshot))
+		c = c.in(part(CompactedLogComparison, consensus, snapshot))
 	}
 	return r.unlessOvertaken(w, c)
 }

@@ -12,51 +12,43 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
 )
 
-// place is the part of an implementation that keeps an invariant.
-type place struct {
-	lookAt string
-	layers []string
-}
-
-func part(lookAt string, layers ...string) place { return place{lookAt, layers} }
-
 // placeOf refines the place that a finding names by the events that violate its invariant at a time.
-func (r *Run) placeOf(f checkers.Finding, v invariants.Violation, at time.Duration) place {
+func (r *Run) placeOf(f checkers.Finding, v invariants.Violation, at time.Duration) Place {
 	if r.fellWhileRunning(v) {
-		return part("where a running node sets its term, which no old message may lower, and which term it reports",
-			consensus)
+		return part(RunningTerm, consensus)
 	}
-	p := part(f.LookAt, f.Layers...)
+	p := stated(f.LookAt, f.Layers...)
 	var revealing, other invariants.Event
 	if n := len(v.Events); n > 0 {
 		revealing, other = v.Events[0], v.Events[n-1]
 	}
 	ofTerms := v.Invariant == invariants.TermMonotone || v.Invariant == invariants.ElectionSafety
 	if ofTerms && len(v.Events) == 0 && len(r.powerFailures(0, cmp.Or(v.At, Untimed))) > 0 {
-		p.lookAt += ", and for a missing fsync of the term and the vote"
+		p.Aspects |= UnsyncedVote
 	}
 	switch v.Invariant {
 	case invariants.ElectionSafety, invariants.VoteQuorum, invariants.CommitRule:
 		if !r.Timeline.KeepsVoters(0, at) {
-			return part(p.lookAt+", also while the members change", membership, p.layers[0])
+			p.Aspects |= ChangingMembers
+			p.Layers = [2]string{membership, p.Layers[0]}
 		}
 	case invariants.Durability:
 		if isAboutVote(v) {
-			return part("where a node stores, restores and clears its vote", consensus, storage)
+			return part(StoredVote, consensus, storage)
 		} else if revealing.Kind != invariants.Boot {
-			return part("which entries a follower acknowledges, and which messages make it truncate its log", replication)
+			return part(AcknowledgedAndTruncated, replication)
 		}
 	case invariants.PersistBeforeSend:
 		if revealing.Kind == invariants.AckSend {
-			p.layers = []string{replication, storage}
+			p.Layers = [2]string{replication, storage}
 		}
 	case invariants.StateMachine:
 		if other.Digest != 0 && other.Digest != revealing.Digest {
-			return part("whether applying an entry is deterministic, and what a snapshot restores", stateMachine, sessions)
+			return part(DeterminismAndSnapshot, stateMachine, sessions)
 		}
 	case invariants.Membership:
 		if revealing.Kind == invariants.Boot {
-			return part("what a start reads from the disk, and which ID a new member gets", storage, membership)
+			return part(NewMember, storage, membership)
 		}
 	}
 	return p
@@ -109,15 +101,15 @@ var storageError = lazy.Compile(`\bEOF|(?i:corrupt|checksum|crc|decod|unmarshal|
 // placeOfExit concludes a place from an error that says which invariant is broken. Other errors have none, because they
 // only reveal damage that any layer can have done. For example, "log not found" can follow from a compaction, from an
 // old snapshot or from a lost entry.
-func (r *Run) placeOfExit(message string, at time.Duration) place {
+func (r *Run) placeOfExit(message string, at time.Duration) Place {
 	switch {
 	case missingEntries.MatchString(message):
-		return part("which entries a follower acknowledges, and whether it keeps them", storage, replication)
+		return part(AcknowledgedAndKept, storage, replication)
 	case storageError.MatchString(message): // A file can be truncated too.
 	case replacedEntry.MatchString(message) && !r.Timeline.KeepsVoters(0, at):
-		return part("which majorities commit and elect while the members change", replication, membership)
+		return part(JointMajorities, replication, membership)
 	case replacedEntry.MatchString(message):
-		return part("when an entry counts as committed, and how voters compare logs", replication, consensus)
+		return part(CommitRule, replication, consensus)
 	}
-	return place{}
+	return Place{}
 }

@@ -18,14 +18,14 @@ func (r *Run) neededFollower() Cause {
 	}
 	voters := lists.Union(r.Timeline.VotersAt(demand.Since))
 	others := lists.Filter(voters, func(node string) bool { return node != demand.Node })
-	c := Cause{Certainty: "possible: the cluster had accepted a write with " + demand.Node, At: demand.Since}
+	c := Cause{Ground: PossiblyNeededNode, GroundNode: demand.Node, At: demand.Since}
 	c = c.saying(statement.New(statement.Event(&demand), "Capsize", "had taken "+demand.Node+
 		" away from the healed cluster, and "+lists.And(others)+" accepted no write"))
 	states := r.lastStates(demand.Since)
 	for _, node := range others {
 		if e, newest := states[node], newestOf(states); e != nil && e.State.At < newest {
 			said := statement.New(statement.Event(e), node, fmt.Sprintf("had applied only %d of %d changes", e.State.At, newest))
-			c = c.saying(said.Dated()).in(part(catchUp, replication, snapshot))
+			c = c.saying(said.Dated()).in(part(CatchUp, replication, snapshot))
 		}
 	}
 	return c

@@ -22,11 +22,11 @@ func TestAFailedWriteWithoutANodeNamesTheFollowerThatLags(t *testing.T) {
 		t.Errorf("a demand that was met has the cause %q", c.Text)
 	}
 	r.History[3].Error = "no answer"
-	if c := r.neededFollower(); !strings.Contains(c.Text, "n3 had applied only 4 of 9") || c.LookAt != catchUp {
+	if c := r.neededFollower(); !strings.Contains(c.Text, "n3 had applied only 4 of 9") || c.Place.Part != CatchUp {
 		t.Errorf("the cause is %+v", c)
 	}
 	r.History[2] = state("n3", 9)
-	if c := r.neededFollower(); !strings.Contains(c.Text, "n2 and n3 accepted no write") || c.LookAt != "" {
+	if c := r.neededFollower(); !strings.Contains(c.Text, "n2 and n3 accepted no write") || c.Place.IsKnown() {
 		t.Errorf("without a node that lags, the cause is %+v", c)
 	}
 }

@@ -20,7 +20,7 @@ func TestAFailedWriteThatTookEffectNamesEachNodeThatReceivedIt(t *testing.T) {
 			Violations: []checkers.Violation{{Core: []histories.Operation{{F: "read", Node: "n3", Output: histories.Int(7)}}}},
 		}
 		certainty, text, _ := strings.Cut(want, ": ")
-		if c := run.Likely(); !strings.HasPrefix(c.Certainty, certainty) || !strings.Contains(c.Text, text) {
+		if c := run.Likely(); !strings.HasPrefix(degreeOf(c), certainty) || !strings.Contains(c.Text, text) {
 			t.Errorf("after %v: %+v", first, c)
 		}
 	}

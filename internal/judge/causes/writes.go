@@ -11,10 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/statement"
 )
 
-const majorityFirst = "whether a write waits for a majority before it is acknowledged"
-
-const syncFirst = "whether the log, and the directory of a new file, are synced before a node acknowledges an entry"
-
 // acknowledgedWrites returns the updates of the first proof that have succeeded.
 func (r *Run) acknowledgedWrites() []histories.Operation {
 	if len(r.Violations) == 0 {
@@ -60,14 +56,14 @@ func (r *Run) unsynced() Cause {
 	}
 	began, _ := failures[0].Records()
 	said := statement.New(began, "a write", "from before the power failure of "+lists.And(failures[0].Nodes))
-	c := Cause{Certainty: "possible: no majority lost its power in between", At: failures[0].TookEffect}
+	c := Cause{Ground: PossiblyUnsynced, At: failures[0].TookEffect}
 	c = c.saying(said.Dated().And(statement.Finding(Untimed), " is gone after it, as if an fsync were missing"))
 	c.suspect = onlyOne(nodes)
 	if r.Timeline.IsMajorityAt(nodes, c.At) {
-		c.Certainty = "likely: a power failure discards only what was not synced"
+		c.Ground = LikelyUnsynced
 		c.Mechanism = evidence.Unsynced
 	}
-	return c.in(part(syncFirst, storage))
+	return c.in(part(SyncOfLog, storage))
 }
 
 // lossesOfData returns the power failures between an acknowledged write and the answer that shows its loss.

@@ -73,14 +73,14 @@ func TestAMissingFsyncIsSuggestedIfAWriteVanishesInAPowerFailure(t *testing.T) {
 		"the traces know more":      {with(missed(failure), termFell(7, "n1")), ""},
 	} {
 		got := c.run.Likely()
-		if strings.Contains(got.Text, "fsync were missing") != (c.sure != "") || !strings.HasPrefix(got.Certainty, c.sure) {
+		if strings.Contains(got.Text, "fsync were missing") != (c.sure != "") || !strings.HasPrefix(degreeOf(got), c.sure) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
 	for second, suggested := range map[time.Duration]bool{7: true, 3: false} {
 		r := with(missed(failure), termFell(second))
 		r.Violations = nil
-		if got := r.Likely(); strings.Contains(got.LookAt, "fsync") != suggested {
+		if got := r.Likely(); (got.Place.Aspects&UnsyncedVote != 0) != suggested {
 			t.Errorf("a term that falls at %d s: %+v", second, got)
 		}
 	}
@@ -104,17 +104,17 @@ func TestACauseGivesAdviceOnlyIfTheEvidencePointsThere(t *testing.T) {
 	oneLeader := []histories.Event{status(1, "n1", "leader", 1)}
 	twoLeaders := []histories.Event{status(1, "n1", "leader", 1), status(7, "n2", "leader", 2)}
 	for name, c := range map[string]struct {
-		run          *Run
-		text, advice string // advice is empty if there must be none
+		run  *Run
+		text string
+		part Part
 	}{
-		"different states under one leader":    {&Run{Results: different, History: oneLeader}, "diverged", "deterministic"},
-		"different states with correct traces": {&Run{Results: traced, History: twoLeaders}, "diverged", "deterministic"},
-		"different states after an election":   {&Run{Results: different, History: twoLeaders}, "diverged", ""},
-		"different states without a status":    {&Run{Results: different}, "diverged", ""},
+		"different states under one leader":    {&Run{Results: different, History: oneLeader}, "diverged", Determinism},
+		"different states with correct traces": {&Run{Results: traced, History: twoLeaders}, "diverged", Determinism},
+		"different states after an election":   {&Run{Results: different, History: twoLeaders}, "diverged", 0},
+		"different states without a status":    {&Run{Results: different}, "diverged", 0},
 	} {
 		got := c.run.Likely()
-		hasAdvice := got.Advice() != ""
-		if !strings.Contains(got.Text, c.text) || !strings.Contains(got.Advice(), c.advice) || hasAdvice != (c.advice != "") {
+		if !strings.Contains(got.Text, c.text) || got.Place.Part != c.part {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
