@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Runner runs the tests of a search, as real processes or in virtual time. It implements [trial.Runner].
@@ -57,13 +57,19 @@ func (r Runner) Run(ctx context.Context, t trial.Test) (*trial.Outcome, error) {
 		return nil, err
 	}
 	return &trial.Outcome{
-		Test: t, Judgement: result.Judgement, Run: result.Report, Facts: result.Facts, Code: result.Code,
+		Test: t, Judgement: result.Judgement, Run: &result.Report.Run, Facts: result.Facts, Code: result.Code,
 		HasNewLimits: result.HasNewLimits,
 	}, err
 }
 
-// Redraw is the function [Redraw].
-func (Runner) Redraw(dir Directory) (*Judgement, *reports.Run, error) { return Redraw(dir) }
+// Redraw is like the function [Redraw].
+func (Runner) Redraw(dir Directory) (*Judgement, *results.Run, error) {
+	judgement, report, err := Redraw(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+	return judgement, &report.Run, nil
+}
 
 func (r Runner) options(t trial.Test) RunOptions {
 	options := RunOptions{

@@ -37,7 +37,8 @@ func (e search) page() (page, error) {
 			"glance": func(s string) string { return words.ShortAtWord(oneLine(s), 220) },
 			"quoted": func(s string) []string { return strings.Split(s, "`") }, // every second part is code
 			"odd":    func(i int) bool { return i%2 == 1 },
-			"report": reportAddress, "label": ruleLabel, "byCount": results.ByCount, "lost": describeLostChecks,
+			"report": reportAddress, "label": ruleLabel, "byCount": byCount, "lost": describeLostChecks,
+			"knownRows": knownRows, "remarks": remarksOf,
 			"changed": viewChanged,
 		},
 	}, nil
@@ -123,7 +124,7 @@ type countRow struct {
 
 func newCountTable(name, unit string, counts map[string]int) countTable {
 	table := countTable{Name: name, Unit: unit}
-	names := results.NamesByCount(counts)
+	names := namesByCount(counts)
 	for _, name := range names {
 		percent := 100 * counts[name] / max(1, counts[names[0]])
 		table.Rows = append(table.Rows, countRow{Name: name, Count: counts[name], Percent: max(1, percent)})

@@ -49,7 +49,7 @@ func (e search) screen(colour bool) string {
 
 // testsItem counts the tests, and has their seed.
 func (e search) testsItem() Field {
-	tests := e.TestCounts() + "; "
+	tests := testCounts(e.Exploration) + "; "
 	if e.Virtual > 0 {
 		tests += duration(e.Virtual) + " of virtual time; "
 	}
@@ -62,8 +62,8 @@ func (e search) essentialItems() []Field {
 	if len(e.Rules) > 0 {
 		items = append(items, Field{"rules", e.Rules.String()})
 	}
-	if rows := e.KnownRows(); len(rows) > 0 {
-		texts := lists.Map(rows, func(row results.KnownRow) string { return row.Text })
+	if rows := knownRows(e.Exploration); len(rows) > 0 {
+		texts := lists.Map(rows, func(row knownRow) string { return row.Text })
 		items = append(items, Field{"known", firstOf(texts, 120)})
 	}
 	return items
@@ -75,12 +75,12 @@ func (e search) optionalItems() []Field {
 	add := func(label string, texts ...string) { items = append(items, fieldsFor(label, texts)...) }
 	advice := e.Advice[:min(len(e.Advice), maxAdviceShown)]
 	first := min(len(advice), 1)
-	add("faults", firstOf(lists.Map(results.NamesByCount(e.Coverage.Faults), func(name string) string {
+	add("faults", firstOf(lists.Map(namesByCount(e.Coverage.Faults), func(name string) string {
 		return fmt.Sprint(name, " ", e.Coverage.Faults[name])
 	}), 55))
 	add("add", advice[:first]...)
 	add("code", e.Coverage.CodeSummary())
-	add("note", lists.Filter(e.Remarks(), func(note string) bool { return !slices.Contains(e.Caveats, note) })...)
+	add("note", lists.Filter(remarksOf(e.Exploration), func(note string) bool { return !slices.Contains(e.Caveats, note) })...)
 	add("unknown", firstOf(lists.Map(e.Undecided, func(u results.Undecided) string {
 		return fmt.Sprintf("%s (%s)", plural(u.Tests, "test"), u.Reason)
 	}), 55))

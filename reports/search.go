@@ -29,7 +29,7 @@ func (e search) coveredInBrief() []Field {
 	if len(e.Failures) > 0 {
 		omitted = append(omitted, "clients", "faults", "stages", "preload")
 	}
-	others := lists.Filter(e.Covered(), func(f Field) bool { return !slices.Contains(omitted, f.Key) })
+	others := lists.Filter(coveredBy(e.Exploration), func(f Field) bool { return !slices.Contains(omitted, f.Key) })
 	return append([]Field{e.testsItem()}, others...)
 }
 
@@ -91,7 +91,7 @@ func (e search) brief() (verdict, headline string, fields []Field) {
 // summary includes the summary of each failure's run.
 func (e search) summary(m *markdownText) {
 	m.heading(e.Verdict, e.Name, e.Headline)
-	m.search(e.Summary())
+	m.search(SummaryOf(e.Exploration))
 	m.printf("\nPage of the search: %s.\n\n", whereInMarkdown(e.Job, e.Page()))
 	m.checklist(e.Rules)
 	for _, f := range e.Failures {
@@ -135,7 +135,7 @@ func (e search) suites() []testsuite {
 	properties := []property{{"verdict", e.Verdict}, {"system", e.System}, {"seed", fmt.Sprint(e.Seed)}}
 	suite := newSuite(e.Name, e.Started, e.Job, rundir.SearchPage, properties)
 	out := new(terminal)
-	e.fullText(out, e.Covered())
+	e.fullText(out, coveredBy(e.Exploration))
 	suite.Out = out.String()
 	var whole testcase
 	switch {

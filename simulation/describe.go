@@ -17,7 +17,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // This file words the result of a search for the log of a test.
@@ -105,7 +104,7 @@ func explainOutage(o *trial.Outcome) string {
 }
 
 // rolesWithoutLeader describes the last status of each node, if all have one and none has ever led.
-func rolesWithoutLeader(run *reports.Run) string {
+func rolesWithoutLeader(run *results.Run) string {
 	last := make(map[string]*histories.Status)
 	for _, e := range run.History {
 		if e.Status == nil {

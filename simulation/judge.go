@@ -15,9 +15,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/subtests"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 const (
@@ -131,7 +131,7 @@ var needsOfTests = map[checkers.Need]string{
 const needProgram = "a whole program (checker simulate --system)"
 
 // redraw writes the reports of a run, unless that is valid and checker lab does not show it.
-func redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
+func redraw(dir rundir.Directory) (*rundir.Judgement, *results.Run, error) {
 	run, runErr := rundir.Load(dir)
 	judgement, judgementErr := rundir.LoadJudgement(dir)
 	plan, planErr := rundir.LoadPlan(dir.Plan())
@@ -140,11 +140,11 @@ func redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
 	}
 	report := publish.Report(run, judgement)
 	if judgement.Status == rundir.StatusValid && subtests.Command() == "" {
-		return judgement, report, nil
+		return judgement, &report.Run, nil
 	}
 	report.Name = plan.Name
 	report.System = plan.System
 	report.Seed = plan.Seed
 	report.Plan = publish.PlanFields(plan)
-	return judgement, report, publish.Run(run, report, rundir.DigestOf(&plan, plan.System))
+	return judgement, &report.Run, publish.Run(run, report, rundir.DigestOf(&plan, plan.System))
 }

@@ -16,10 +16,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // runner runs the tests of one call of [Test] for its searches. It implements [trial.Runner].
@@ -179,6 +179,6 @@ func (r *runner) repetitionOf(t trial.Test) repetition {
 	return again
 }
 
-func (r *runner) Redraw(dir rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
+func (r *runner) Redraw(dir rundir.Directory) (*rundir.Judgement, *results.Run, error) {
 	return redraw(dir)
 }

@@ -16,6 +16,8 @@ type Exploration struct {
 	Verdict  string `json:"verdict" mask:"-"`
 	Status   int    `json:"status"` // exit status
 	Headline string `json:"headline"`
+	// InHeadline says what a summary need not repeat.
+	InHeadline InHeadline `json:"inHeadline,omitzero"`
 	// InProgress is true if the search had not ended when this was written. It remains so if the search is killed.
 	InProgress bool `json:"inProgress,omitempty"`
 
@@ -87,6 +89,12 @@ type Exploration struct {
 	Job      rundir.Job      `json:"job,omitzero" mask:"-"`
 	// Features counts the tests in which each part of the system file has worked, or was in doubt.
 	Features rundir.Features `json:"features,omitempty"`
+}
+
+// InHeadline says which parts of an exploration its headline has.
+type InHeadline struct {
+	HasLeftOut  bool `json:"leftOut,omitempty"`
+	HasObstacle bool `json:"obstacle,omitempty"`
 }
 
 // Obstacle is why an exploration cannot be valid, however many tests pass: an error, for example, or an interruption.

@@ -10,11 +10,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
+	"github.com/capsize-raft/capsize/reports"
 )
 
 // A scriptFailure has the facts that decide whether a failure counts against the rule of its script.
@@ -28,12 +30,12 @@ type scriptFailure struct {
 
 // inspectFailure returns what the run of a failure says about the rules.
 func inspectFailure(o *trial.Outcome, failure results.Failure) scriptFailure {
-	cause := o.Run.Cause()
+	cause := publish.CauseOf(o.Run)
 	f := scriptFailure{
 		Rule:      failure.Rule,
 		Symptom:   failure.Kind,
 		Exit:      failure.Cause,
-		LastWords: strings.Join(loglines.Words(o.Run.LastWords()), " "),
+		LastWords: strings.Join(loglines.Words(reports.RunOf(o.Run).LastWords()), " "),
 		Mechanism: cause.Mechanism,
 	}
 	at := trial.ViolationTime(o)

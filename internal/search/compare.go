@@ -102,12 +102,12 @@ func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *
 	}
 	if violation == nil {
 		if o.Decided() && !o.Facts.Interrupted && !o.HasKnown() {
-			l.compared.addPassed(o.Run, seen, resembled != nil)
+			l.compared.addPassed(reports.RunOf(o.Run), seen, resembled != nil)
 		}
 		return
 	}
 	failure := tally.FailureOf(o.Judgement, violation)
-	failure.Run = &o.Run.Run
+	failure.Run = o.Run
 	if resembled != nil && failure.Checker == resembled.Checker {
 		// The test joins the failure that it resembles even if its kind differs, because one bug can have several
 		// symptoms, such as a stale read and a lost write.

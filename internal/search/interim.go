@@ -69,6 +69,7 @@ func (l *ledger) interimResult() *results.Exploration {
 	result.InProgress = true
 	if len(result.Failures) == 0 {
 		result.Headline = "No violation in " + words.Plural(result.Tests, "test")
+		result.InHeadline = results.InHeadline{}
 	}
 	result.Headline += " so far, after " + inSeconds(result.Spent) + l.ofLimit()
 	for i := range result.Failures {

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestASearchPublishesItsResultEveryFewSecondsAndAtEachNewViolation(t *testing.T) {
@@ -61,10 +60,10 @@ func TestTheSearchOfANightStopsOnlyAtAFailureThatTheNightLacks(t *testing.T) {
 
 func TestAnUndecidedViolationIsKeptOnceAndIsNoFailure(t *testing.T) {
 	l := newLedger(&subject.Subject{Runner: harness.Runner{}}, Options{})
-	results := []checkers.Result{{Checker: "linearizability", Verdict: checkers.Invalid}}
+	judged := []checkers.Result{{Checker: "linearizability", Verdict: checkers.Invalid}}
 	for _, want := range []bool{true, false} {
 		o := &trial.Outcome{
-			Judgement: &rundir.Judgement{Kind: "stale-read", Results: results}, Run: &reports.Run{Dir: t.TempDir()},
+			Judgement: &rundir.Judgement{Kind: "stale-read", Results: judged}, Run: &results.Run{Dir: t.TempDir()},
 			Ignored: true, Doubt: "the release had no time",
 		}
 		if isKept := l.keepUndecidedFailure(o); isKept != want {

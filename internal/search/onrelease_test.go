@@ -11,14 +11,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestAFailureIsNewOrAnOpenBugOnlyIfTheReleaseShowsIt(t *testing.T) {
 	judged := func(verdict checkers.Verdict, met ...known.Count) *trial.Outcome {
-		results := []checkers.Result{{Checker: "linearizable", Verdict: verdict}}
-		return &trial.Outcome{Judgement: &rundir.Judgement{Results: results, Known: met}, Run: new(reports.Run)}
+		judged := []checkers.Result{{Checker: "linearizable", Verdict: verdict}}
+		return &trial.Outcome{Judgement: &rundir.Judgement{Results: judged, Known: met}, Run: new(results.Run)}
 	}
 	passed := judged(checkers.Valid)
 	metKnownFinding := judged(checkers.Valid, known.Count{Count: 1})
@@ -109,7 +109,7 @@ func TestOnlyAnEntryWhoseHookIsLostIsUnrecognized(t *testing.T) {
 	o := &trial.Outcome{
 		Judgement: &rundir.Judgement{Known: counts},
 		Facts:     rundir.Facts{Program: &rundir.Program{LostChecks: []string{"misplaced", "membership (I15)"}}},
-		Run:       &reports.Run{History: []histories.Event{panicked}},
+		Run:       &results.Run{History: []histories.Event{panicked}},
 	}
 	if got, want := o.UnrecognizedEntries(), entries[:2]; !slices.Equal(got, want) {
 		t.Errorf("the unrecognized entries are %v, want %v", got, want)

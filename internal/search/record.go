@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -238,11 +239,11 @@ func (l *ledger) keepUndecidedFailure(o *trial.Outcome) bool {
 func describeFailure(f *results.Failure, o *trial.Outcome) {
 	f.Title = o.Title()
 	f.Headline = mask.Lines(o.Judgement.Headline)
-	f.Run = &o.Run.Run
+	f.Run = o.Run
 	f.Report = o.Report()
 	f.Command = o.Run.Command
 	f.Hint = o.Judgement.Hint
-	cause := o.Run.Cause()
+	cause := publish.CauseOf(o.Run)
 	f.LookAt = cause.Advice()
 	f.Mechanism = string(cause.Mechanism)
 	f.LikelyCause = mask.Lines(cause.Text)

@@ -190,6 +190,7 @@ func (c *conclusion) summarizeRules() {
 	result.Coverage.Untested = nil
 	if result.Status == int(rundir.StatusValid) || result.Rules.Count(results.RuleViolated) > 0 {
 		result.Headline = result.Rules.String()
+		result.InHeadline = results.InHeadline{}
 	} else {
 		result.Headline += "; " + result.Rules.String()
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // cutShort is a runner whose interrupted tests have a finding that only their history could explain, or none.
@@ -40,7 +40,7 @@ func (r *cutShort) Run(ctx context.Context, test trial.Test) (*trial.Outcome, er
 	return o, nil
 }
 
-func (*cutShort) Redraw(rundir.Directory) (*rundir.Judgement, *reports.Run, error) {
+func (*cutShort) Redraw(rundir.Directory) (*rundir.Judgement, *results.Run, error) {
 	return nil, nil, errors.New("there is no run directory")
 }
 

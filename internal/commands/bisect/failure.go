@@ -86,7 +86,7 @@ func loadFailure(run harness.Directory) (f *failure, err error) {
 // wayOf returns the way in which a test has failed, with the mechanism of its likely cause.
 func wayOf(o *trial.Outcome) recurrence.Identity {
 	way := recurrence.IdentityOf(o.Judgement.Kind, o.Judgement.Results)
-	way.Mechanism = string(o.Run.Cause().Mechanism)
+	way.Mechanism = string(publish.CauseOf(o.Run).Mechanism)
 	return way
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 )
@@ -230,7 +231,7 @@ func (k *tracker) describeSearches(searches []*results.Exploration) {
 	for _, found := range searches {
 		summary := results.SearchSummary{Verdict: found.Verdict, Headline: found.Headline}
 		if found.Dir != "" {
-			summary = found.Summary()
+			summary = publish.SummaryOf(found)
 			summary.Dir = rundir.SearchesName + "/" + filepath.Base(found.Dir)
 		}
 		if found == mainSearch(searches) {

@@ -17,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -59,6 +60,12 @@ func Run(r *rundir.Run, report *reports.Run, digest rundir.Digest) error {
 	}
 	return writePictures(dir, report)
 }
+
+// SummaryOf returns the summary of a search, which a night keeps in its record.
+func SummaryOf(search *results.Exploration) results.SearchSummary { return reports.SummaryOf(search) }
+
+// CauseOf returns the likely cause of a run as its report has it.
+func CauseOf(run *results.Run) reports.Cause { return reports.RunOf(run).Cause() }
 
 // Reports writes the page of a result to a path, and its style, its summary and its JUnit file beside it.
 func Reports[R reports.Tested](page string, result R) error {

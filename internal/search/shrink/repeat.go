@@ -16,10 +16,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/minimize"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // earlyRepetitions is how often a test is repeated only up to the time of its violation.
@@ -100,7 +100,7 @@ func (s *search) failsWithin(ctx context.Context, c minimize.Case, wanted int) (
 // ends the others, and how many had passed before.
 func (s *search) runUntilFailure(
 	ctx context.Context, t trial.Test, times int,
-) (failed *reports.Run, passed int, err error) {
+) (failed *results.Run, passed int, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex

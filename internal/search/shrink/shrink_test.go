@@ -19,9 +19,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // simulated returns the directory of a simulated run, with a schedule that has a seed of its own.
@@ -160,7 +160,7 @@ type fakeRunner struct {
 }
 
 func (r fakeRunner) Run(_ context.Context, t trial.Test) (*trial.Outcome, error) {
-	return &trial.Outcome{Test: t, Judgement: r.judge(t), Run: new(reports.Run)}, nil
+	return &trial.Outcome{Test: t, Judgement: r.judge(t), Run: new(results.Run)}, nil
 }
 
 func TestTheSmallestTestIsTriedWithoutEachOfItsConditions(t *testing.T) {

@@ -36,6 +36,7 @@ func (t *Tally) Conclude(e *results.Exploration) {
 	case rundir.StatusValid:
 		verdict.Reason += " with " + words.Plural(e.Coverage.FaultCount(), "fault") + depthOf(e)
 	}
+	e.InHeadline = results.InHeadline{HasLeftOut: t.namesLeftOut(verdict), HasObstacle: verdict == t.obstacle}
 	e.Status = int(verdict.Status)
 	e.Verdict = verdict.Status.String()
 	e.Headline = mask.Lines(t.qualified(verdict).Reason)

@@ -207,6 +207,11 @@ func (t *Tally) decide() Verdict {
 	return Verdict{rundir.StatusValid, "No violation in " + tests}
 }
 
+// namesLeftOut reports whether the reason of a verdict says what the search has left out.
+func (t *Tally) namesLeftOut(v Verdict) bool {
+	return len(t.leftOut) > 0 && v.Status != rundir.StatusInvalid
+}
+
 // qualified adds the known findings, and what was set aside or left out, to the reason of a verdict.
 func (t *Tally) qualified(v Verdict) Verdict {
 	if t.knownTests > 0 {
@@ -215,7 +220,7 @@ func (t *Tally) qualified(v Verdict) Verdict {
 	if len(t.setAside) > 0 && v.Status == rundir.StatusValid {
 		v.Reason += "; " + aside.Describe(t.setAside)
 	}
-	if len(t.leftOut) > 0 && v.Status != rundir.StatusInvalid {
+	if t.namesLeftOut(v) {
 		v.Reason += "; left out: " + strings.Join(t.leftOut, "; ")
 	}
 	return v

@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/reports"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func violating(i invariants.Invariant, events ...invariants.Event) checkers.Result {
@@ -20,10 +20,10 @@ func violating(i invariants.Invariant, events ...invariants.Event) checkers.Resu
 	return checkers.Result{Checker: "raft-invariants", Verdict: checkers.Invalid, Evidence: evidence}
 }
 
-func withLostHook(cause string, results ...checkers.Result) *Outcome {
+func withLostHook(cause string, judged ...checkers.Result) *Outcome {
 	counts := lists.Map(shipped.OfLibraries(), func(e known.Entry) known.Count { return known.Count{Entry: e} })
 	return &Outcome{
-		Judgement: &rundir.Judgement{Results: results, Known: counts}, Run: new(reports.Run),
+		Judgement: &rundir.Judgement{Results: judged, Known: counts}, Run: new(results.Run),
 		Facts: rundir.Facts{Program: &rundir.Program{LostChecks: []string{cause}}},
 	}
 }
@@ -48,7 +48,7 @@ func TestALostHookCastsDoubtOnlyOnWhatItsBugCanCause(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		lost      string
-		results   []checkers.Result
+		judged    []checkers.Result
 		isDoubted bool
 	}{
 		"a late snapshot can lose an entry":          {lateSnapshot, []checkers.Result{lostEntry}, true},
@@ -62,11 +62,11 @@ func TestALostHookCastsDoubtOnlyOnWhatItsBugCanCause(t *testing.T) {
 		"it damages no log":                          {verify, []checkers.Result{lostEntry}, false},
 		"a miscounted vote can elect two leaders":    {oldAddress, []checkers.Result{twoLeaders}, true},
 	} {
-		o := withLostHook(c.lost, c.results...)
+		o := withLostHook(c.lost, c.judged...)
 		if got := o.SuspectedEntries(); (len(got) == 1) != c.isDoubted {
 			t.Errorf("%s: the suspected entries are %v", name, got)
 		}
-		if want := slices.ContainsFunc(c.results, func(r checkers.Result) bool {
+		if want := slices.ContainsFunc(c.judged, func(r checkers.Result) bool {
 			return r.Evidence == twoLeaders.Evidence
 		}); o.HasTwoLeaders() != want {
 			t.Errorf("%s: HasTwoLeaders is %t", name, !want)

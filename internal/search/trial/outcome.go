@@ -12,17 +12,17 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Outcome is a test that has run.
 type Outcome struct {
 	Test
-	// Judgement, Run, Facts and Code are the verdict, the report, the recorded facts and the code coverage of the run.
+	// Judgement, Run, Facts and Code are the verdict, the record, the recorded facts and the code coverage of the run.
 	Judgement *rundir.Judgement
-	Run       *reports.Run
+	Run       *results.Run
 	Facts     rundir.Facts
 	Code      statements.Profile
 	// HasNewLimits is true if the nodes did not start with something that the [Description] offers, such as disk faults.
@@ -44,7 +44,7 @@ type Outcome struct {
 	// Doubt says why it is undecided whether the violation counts. It is empty if that is decided.
 	Doubt string
 	// Origin is a sentence for the user that says whether the release has the violation too. It is empty if the search
-	// has not compared them yet, and becomes the field Release of [reports.Failure].
+	// has not compared them yet, and becomes the field Release of [results.Failure].
 	Origin string
 	// Culprit is the value that explains why the cluster did not start, if one was found.
 	Culprit Culprit
@@ -60,7 +60,7 @@ func LoadOutcome(dir rundir.Directory) (*Outcome, error) {
 	if err := errors.Join(runErr, judgementErr); err != nil {
 		return nil, err
 	}
-	return &Outcome{Judgement: judgement, Run: publish.Report(run, judgement), Facts: run.Facts}, nil
+	return &Outcome{Judgement: judgement, Run: &publish.Report(run, judgement).Run, Facts: run.Facts}, nil
 }
 
 // Title returns one line that says how the test has ended.

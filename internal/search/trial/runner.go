@@ -9,9 +9,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // A Runner is a way to run tests, and all that a search knows about systems and clusters. Package harness has the one
@@ -27,8 +27,8 @@ type Runner interface {
 	// Run runs a test in a new run directory, and judges it. If ctx ends, it judges what has been recorded. It returns an
 	// outcome together with an error if the verdict could not be saved.
 	Run(context.Context, Test) (*Outcome, error)
-	// Redraw writes the reports of a run, which Run may omit.
-	Redraw(rundir.Directory) (*rundir.Judgement, *reports.Run, error)
+	// Redraw writes the reports of a run, which Run may omit, and returns its complete record.
+	Redraw(rundir.Directory) (*rundir.Judgement, *results.Run, error)
 }
 
 // Description is what is known of a system on its cluster before any test.

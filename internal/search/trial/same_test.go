@@ -9,14 +9,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
 	failed := func(kind, lastLine string) (*Outcome, results.Failure) {
 		exits := &checkers.ExitsEvidence{Ends: []checkers.ProcessEnd{{Exit: &histories.Exit{Tail: []string{lastLine}}}}}
 		j := &rundir.Judgement{Kind: kind, Results: []checkers.Result{{Verdict: checkers.Invalid, Evidence: exits}}}
-		return &Outcome{Judgement: j, Run: new(reports.Run)}, tally.FailureOf(j, &j.Results[0])
+		return &Outcome{Judgement: j, Run: new(results.Run)}, tally.FailureOf(j, &j.Results[0])
 	}
 	for kind, want := range map[string]bool{"lost-write": true, "crash": false} {
 		first, a := failed(kind, "panic: the log has a gap")
@@ -32,8 +31,8 @@ func TestSearchesBisectionsAndNightsAgreeOnTheSameFailure(t *testing.T) {
 }
 
 func TestATimeoutOnABusyMachineDoesNotRepeatAFailure(t *testing.T) {
-	results := []checkers.Result{{Checker: "service", Verdict: checkers.Invalid, Timed: true}}
-	o := &Outcome{Judgement: &rundir.Judgement{Kind: "no-service", Results: results}, Run: new(reports.Run)}
+	judged := []checkers.Result{{Checker: "service", Verdict: checkers.Invalid, Timed: true}}
+	o := &Outcome{Judgement: &rundir.Judgement{Kind: "no-service", Results: judged}, Run: new(results.Run)}
 	for overloaded, want := range map[bool]recurrence.Answer{false: recurrence.Fails, true: recurrence.Inconclusive} {
 		o.WasOverloaded = overloaded
 		if got, _ := o.AnswerTo(o.Failure()); got != want {

@@ -17,7 +17,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 func newSource(subj *subject.Subject) *Source {
@@ -147,7 +146,7 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 		"tick=1ms":        "`vary` has no threshold",
 	} {
 		t.Run(setting, func(t *testing.T) {
-			o := &trial.Outcome{Judgement: new(rundir.Judgement), Run: new(reports.Run)}
+			o := &trial.Outcome{Judgement: new(rundir.Judgement), Run: new(results.Run)}
 			o.Plan.Settings = []string{setting}
 			if _, why := s.resultOf(o, rules.Reach{Why: "no snapshot", NoSnapshot: true}); !strings.Contains(why, want) {
 				t.Errorf("with %s the reason is %q, want it to contain %q", setting, why, want)

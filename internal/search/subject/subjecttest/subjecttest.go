@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // Runner accepts every test, and panics if it is asked to run one. Unlike the runner of package harness, it does not
@@ -73,10 +72,10 @@ func Ran(t *testing.T, kind string, findings ...checkers.Result) *trial.Outcome 
 		Verdict:  checkers.Valid,
 		Evidence: &checkers.Statistics{Operations: map[string]checkers.Counts{"": {OK: 100}}},
 	}
-	results := slices.Concat(findings, []checkers.Result{faults, statistics})
+	judged := slices.Concat(findings, []checkers.Result{faults, statistics})
 	return &trial.Outcome{
 		Plan:      plans.Default(),
-		Run:       &reports.Run{Dir: t.TempDir()},
-		Judgement: &rundir.Judgement{Kind: kind, Title: kind, Results: results},
+		Run:       &results.Run{Dir: t.TempDir()},
+		Judgement: &rundir.Judgement{Kind: kind, Title: kind, Results: judged},
 	}
 }
