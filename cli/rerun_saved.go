@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // savedRun is a run in virtual time with which its repetition is compared.
@@ -17,7 +17,7 @@ type savedRun struct {
 	rundir.Outcome
 	// judgement and record are nil if only the plan from a report is at hand.
 	judgement *harness.Judgement
-	record    replay.Record
+	record    trial.Record
 }
 
 // loadSavedRun returns the run to which a plan belongs, or nil if nothing is known about that run.
@@ -33,7 +33,7 @@ func loadSavedRun(plan string) *savedRun {
 	}
 	events := run.History.Events
 	outcome := rundir.OutcomeOf(events, judgement, &run.Facts)
-	return &savedRun{Outcome: outcome, judgement: judgement, record: replay.RecordOf(events)}
+	return &savedRun{Outcome: outcome, judgement: judgement, record: trial.RecordOf(events)}
 }
 
 // compare says whether a repetition has the same history, and whether it fails in the same way. It also says if another
@@ -56,7 +56,7 @@ func (s *savedRun) compareTo(again rundir.Outcome, judgement *harness.Judgement,
 	history := "its history is the same as that of the " + which + " run"
 	if again.History != s.History {
 		history = "its history differs from that of the " + which + " run"
-		if at := replay.FirstDifference(s.record, replay.RecordOf(events)); s.record != nil && at >= 0 {
+		if at := trial.FirstDifference(s.record, trial.RecordOf(events)); s.record != nil && at >= 0 {
 			history += fmt.Sprintf(" from event %d on", at)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 func TestARerunSaysWhetherItsHistoryAndItsFailureAreTheSame(t *testing.T) {
@@ -18,7 +18,7 @@ func TestARerunSaysWhetherItsHistoryAndItsFailureAreTheSame(t *testing.T) {
 	stale := &harness.Judgement{Status: harness.StatusInvalid, Kind: "stale-read", Title: "Stale read on n1"}
 	lost := &harness.Judgement{Status: harness.StatusInvalid, Kind: "lost-write"}
 	facts := new(rundir.Facts)
-	inDirectory := &savedRun{Outcome: rundir.OutcomeOf(same, stale, facts), judgement: stale, record: replay.RecordOf(same)}
+	inDirectory := &savedRun{Outcome: rundir.OutcomeOf(same, stale, facts), judgement: stale, record: trial.RecordOf(same)}
 	plan := filepath.Join(t.TempDir(), "plan.yaml")
 	ofReport := rundir.SavedPlan{Saved: &rundir.Provenance{Outcome: &inDirectory.Outcome}}
 	if err := ofReport.Write(plan, "A plan."); err != nil {

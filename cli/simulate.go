@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -122,7 +122,7 @@ func namesSavedRun(cmd *cobra.Command, plan *harness.Plan, from *sources) bool {
 			"reference node, so the history differs from that of its run")
 		return true
 	}
-	if warning := replay.VersionWarning(saved.Version, self.Build()); isSaved && warning != "" {
+	if warning := trial.VersionWarning(saved.Version, self.Build()); isSaved && warning != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), warning)
 	}
 	return plan.Cluster == plans.Virtual && plan.Seed != 0
@@ -137,7 +137,7 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *
 	ctx := cmd.Context()
 	options := harness.RunOptions{Session: new(harness.Session), Out: progress}
 	defer options.Session.Close()
-	var before replay.Record
+	var before trial.Record
 	for run := 1; ; run++ {
 		result, err := harnessRun(options, ctx, plan)
 		if err != nil {
@@ -147,7 +147,7 @@ func repeatProgram(cmd *cobra.Command, plan harness.Plan) (*harness.Judgement, *
 		if run == 1 {
 			warnOfOtherPrograms(cmd, rundir.Directory(report.Dir))
 		}
-		record := replay.RecordOf(report.History)
+		record := trial.RecordOf(report.History)
 		same := run > 1 && slices.Equal(record, before)
 		switch {
 		case same:

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/judge/ownchecks"
-	"github.com/capsize-raft/capsize/internal/run/customfault"
+	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -29,7 +29,7 @@ func (p *resolvedPlan) withCustomNames(planned nemesis.Schedule) (nemesis.Schedu
 	planned.Steps = slices.Clone(planned.Steps)
 	for i, step := range planned.Steps {
 		switch name := step.Params["name"]; {
-		case step.Fault != customfault.Name:
+		case step.Fault != disturb.CustomFault:
 		case name == "":
 			params := map[string]string{}
 			maps.Copy(params, step.Params)

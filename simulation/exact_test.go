@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
@@ -22,20 +21,20 @@ func TestASeedGivesTheSameHistoryInNewAndReusedSimulators(t *testing.T) {
 		r := runnerOf(t, *brief(t).given)
 		r.runsHere = false
 		r.simulators = &simulators{t: t, program: hookedProgram(t), test: "TestBehaviour", call: "TestBehaviour#1"}
-		run := func(test trial.Test) replay.Record {
+		run := func(test trial.Test) trial.Record {
 			o, err := r.Run(t.Context(), test)
 			if err != nil || !o.Decided() {
 				t.Fatalf("%s: seed %d is not decided: %v", name, test.Plan.Seed, err)
 			}
-			return replay.RecordOf(o.Run.History)
+			return trial.RecordOf(o.Run.History)
 		}
 		tests := testsOf(t, r, 3)
 		reused := lists.Map(tests, run)
 		tests[2].NeedsNewProcess = true
-		fresh := []replay.Record{run(tests[2])}
+		fresh := []trial.Record{run(tests[2])}
 		r.simulators.endIdle()
 		os.Args = before
-		if comparison := replay.Compare(reused[2], fresh[0], true); !comparison.Exact || len(fresh[0]) < 100 {
+		if comparison := trial.CompareRecords(reused[2], fresh[0], true); !comparison.Exact || len(fresh[0]) < 100 {
 			t.Errorf("%s: %d events: %s", name, len(fresh[0]), comparison.Text)
 		}
 		if slices.Equal(reused[0], reused[1]) {

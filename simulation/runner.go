@@ -17,7 +17,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -52,7 +51,7 @@ func newRunner(t *testing.T, call string, plan *Plan, start func(*Node) (Server,
 		return nil, err
 	}
 	if w := r.choice.written; w != nil && w.Version != "" && self.Revision() != "" {
-		if warning := replay.VersionWarning(w.Version, self.Revision()); warning != "" {
+		if warning := trial.VersionWarning(w.Version, self.Revision()); warning != "" {
 			fmt.Fprintln(os.Stderr, "simulation: "+warning)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -28,7 +27,7 @@ type seeds struct {
 	// left counts the tests that may still begin.
 	left int
 	// last is the history of the last test that has passed, if the source repeats one seed.
-	last replay.Record
+	last trial.Record
 }
 
 // choice says which tests a source of [seeds] has.
@@ -72,7 +71,7 @@ func (s *seeds) Observe(o *trial.Outcome) sources.Use {
 		s.left = 0
 	}
 	if s.repeats {
-		history := replay.RecordOf(o.Run.History)
+		history := trial.RecordOf(o.Run.History)
 		if slices.Equal(history, s.last) {
 			s.left = 0
 		}

@@ -15,7 +15,7 @@ import (
 // readersOfFindings are the packages that get the results of checkers, and must work with any checker.
 var readersOfFindings = []string{
 	"internal/judge/verdict", "internal/judge/causes", "internal/record/rundir", "internal/record/evidence", "internal/judge/story",
-	"internal/judge/timeline", "internal/search", "internal/script/checklist", "internal/reports/publish", "harness",
+	"internal/judge/timeline", "internal/search", "internal/script/rules", "internal/reports/publish", "harness",
 }
 
 func TestReadersOfFindingsDoNotInspectEvidence(t *testing.T) {
@@ -58,9 +58,9 @@ func inspectionsOfEvidence(file *ast.File) (uses []string) {
 // harmlessVerdictChanges has the other functions that overwrite a verdict, each with the reason
 // why no finding is weakened.
 var harmlessVerdictChanges = map[string]string{
-	"internal/judge/verdict.waiveNeeds":                        "it leaves every result alone that may be a violation",
-	"internal/judge/verdict.injections.Check":                  "this checker has no findings",
-	"internal/workloads/plainlock.Holders.Check":                   "it only skips a check that had no grant to judge",
+	"internal/judge/verdict.waiveNeeds":                      "it leaves every result alone that may be a violation",
+	"internal/judge/verdict.injections.Check":                "this checker has no findings",
+	"internal/workloads/plainlock.Holders.Check":             "it only skips a check that had no grant to judge",
 	"internal/foreign/stores.etcdWatches.Check":              "it only changes a valid result",
 	"workloads/ranges.progress.judge":                        "it only changes a valid result",
 	"internal/foreign/stores.etcdRequests.agreesWithWatches": "it sets no verdict of a result",

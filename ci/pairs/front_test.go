@@ -133,7 +133,7 @@ func onWorkload(bug, workload, check string, edits ...string) toggle {
 var plantedElsewhere = map[string]string{
 	// These need the built-in reference node, real processes or commands on the nodes.
 	"fsyncs":              "internal/checkers/traces/fsyncs_test.go TestADurableEntryNeedsAnFsyncAfterItsAppend",
-	"preload":             "internal/run/checks/preload/preload_test.go TestEveryPreloadedValueIsReadOnEveryNode",
+	"preload":             "internal/run/checks/preload_test.go TestEveryPreloadedValueIsReadOnEveryNode",
 	"restore-and-rebuild": "internal/run/checks/emergency/emergency_test.go TestARestoredClusterMustServeAndHaveTheLastWrite",
 	// This one needs a whole search.
 	"state-machines": "ci/pairs/machines_test.go TestEachBugOfTheShelfIsAViolationOrAWarningThatNamesIt",
@@ -146,7 +146,7 @@ var plantedElsewhere = map[string]string{
 	"completions": "harness/foreign_test.go TestACompletionMustRepeatItsChange",
 	"final-reads": "harness/foreign_reading_test.go TestUnmarkedFinalReadsAreJudged",
 	// These judge what has happened to the run or to its directory.
-	"completeness": "internal/run/checks/oldkeys/oldkeys_test.go TestAnInterruptedRunIsValidOnlyIfItsReadsFinish",
+	"completeness": "internal/run/checks/oldkeys_test.go TestAnInterruptedRunIsValidOnlyIfItsReadsFinish",
 	"demands":      "internal/checkers/service/probes_test.go TestADemandThatThisBuildDoesNotKnowIsUnknown",
 	"integrity":    "internal/checkers/coverage/integrity_test.go TestARunWithADamagedFileIsUnknown",
 }

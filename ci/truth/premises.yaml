@@ -249,7 +249,7 @@
 - check: internal/run/checks/members.DemandCatchUp
   shows: The learner stayed behind the state of the voters until the time was over.
   phrases: [the learner NODE does not catch up]
-- check: internal/run/checks/rejoins.Demand
+- check: internal/run/checks.Demand
   shows: The statuses of the node stayed behind those of the others, although the cluster accepted writes.
   phrases: [the node NODE never rejoins the cluster]
 - check: internal/run/probe.Write
@@ -258,30 +258,30 @@
     no write was accepted after a restart of all nodes, no write was accepted after healing,
     no write was accepted under the leader NODE, no write was accepted while NODE was absent,
     no write was accepted by a quorum that needs NODE]
-- check: internal/run/checks/untouched.ReportBarrenTerms
+- check: internal/run/checks.ReportBarrenTerms
   shows: The node was elected and deposed without a commit in several attempts in a row, and committed as the leader once
     it had got further entries.
   phrases: [the node NODE wins elections but commits nothing]
-- check: internal/run/checks/absences.CheckStableLeader
+- check: internal/run/checks.CheckStableLeader
   shows: The term rose each time that an isolated follower returned.
   phrases: [a follower that returns deposes the leader]
 - check: internal/run/checks/emergency.probes
   shows: After the restore or the rebuild, the requests failed or the last write was missing.
   phrases: [the cluster did not serve after its rebuild from NODE, the rebuild from NODE lost a write,
     the cluster did not serve after its restore from a backup of NODE, the restore from a backup of NODE lost a write]
-- check: internal/run/checks/failovers.compareAfter
+- check: internal/run/checks.compareAfter
   shows: The read failed until the time was over.
   phrases: [a read gets no answer after a failover]
-- check: internal/run/checks/firststart.Start
+- check: internal/run/checks.Start
   shows: The nodes did not serve after those faults were healed.
   phrases: [the cluster did not form after the faults of its first start]
-- check: internal/run/checks/groups.DemandWrites
+- check: internal/run/checks.DemandWrites
   shows: A read lacks the write that was acknowledged before the faults.
   phrases: [a write from before the faults was lost]
-- check: internal/run/checks/groups.DemandLeaders
+- check: internal/run/checks.DemandLeaders
   shows: No status named a leader of the group in time.
   phrases: [no leader was found after healing]
-- check: internal/run/checks/latent.demandReads
+- check: internal/run/checks.demandReads
   shows: The reads that the node had served failed until the time was over.
   phrases: [the node NODE no longer answers the final reads]
 - check: internal/run/checks/limits.verify
@@ -299,26 +299,26 @@
 - check: internal/run/checks/members.demandJointLeftOn
   shows: The node still listed a joint configuration when the time was over.
   phrases: [the node NODE never leaves its joint configuration]
-- check: internal/run/checks/stops.judge
+- check: internal/run/checks.judge
   shows: The process still ran after the promised time, in which no other fault was active.
   phrases: [the node NODE hangs when it is asked to stop]
-- check: internal/run/checks/onecluster.DemandShared
+- check: internal/run/checks.DemandShared
   shows: A node lacks a write that another node has acknowledged.
   phrases: [the nodes have formed more than one cluster]
-- check: internal/run/checks/onecluster.demandJoined
+- check: internal/run/checks.demandJoined
   shows: The empty node did not catch up in time.
   phrases: [the node NODE started empty and does not join the cluster]
-- check: internal/run/checks/preload.demandAll
+- check: internal/run/checks.demandAll
   shows: A read of a preloaded key failed, or returned another value.
   phrases: [a preloaded value is lost or damaged on NODE, a preloaded value cannot be read from NODE]
-- check: internal/run/checks/recreate.verify
+- check: internal/run/checks.verify
   shows: The reads after the deletion of a group failed, or returned the wrong values.
   phrases: [a value from before the deletion is still there, a write from after the deletion was lost,
     no read was answered after healing]
 - check: internal/run/checks/replicas.demandKept
   shows: The replicas differ from the last ones that were requested.
   phrases: [the members have changed without a request]
-- check: internal/run/checks/stuckkeys.Run
+- check: internal/run/checks.Run
   shows: The requests for one key failed until the time was over, while other keys were served.
   phrases: [a key cannot be read after healing, a key accepts no write after healing]
 - check: internal/run/disturb.DemandTransfer

@@ -31,7 +31,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
-	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -87,7 +86,7 @@ func fewRuns(t *testing.T, ruleNames []string, seeds uint64) (runs []*reports.Ru
 // testOf returns the test of a rule.
 func testOf(rule rules.Rule) (harness.Plan, harness.RunOptions) {
 	plan := harness.DefaultPlan()
-	script, limit := checklist.Script(rule, 750*time.Millisecond, true)
+	script, limit := rules.ScriptOf(rule, 750*time.Millisecond, true)
 	plan.Seed, plan.Nodes, plan.TimeLimit = 1, rule.Sizes()[0], limit
 	return plan, harness.RunOptions{Faults: &schedule.Schedule{Script: script}}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
 
-// deposit is the [customfault.Deposit] of real hosts. It outlasts ctx, because a fault that was healed at the last
+// deposit is the [disturb.Deposit] of real hosts. It outlasts ctx, because a fault that was healed at the last
 // moment must be withdrawn too.
 func (d *Deployment) deposit(ctx context.Context, node, fault string, actions []clusters.Action) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)

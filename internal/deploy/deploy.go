@@ -26,7 +26,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -177,7 +176,7 @@ func (d *Deployment) exited(node string, exit agent.Exited) {
 		return
 	}
 	event := d.record.Recorder.Record(d.exitEvent(node, exit))
-	if event.Exit.Excuse == knownlogs.ExitExcuse {
+	if event.Exit.Excuse == launch.KnownExitExcuse {
 		d.restartLater(node)
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/run/knownlogs"
+	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/nemesis"
 )
 
@@ -48,7 +48,7 @@ func (d *Deployment) hasKnownExit() func(node string) bool {
 // restartLater starts a process again that has exited with a known finding. It does not block.
 func (d *Deployment) restartLater(node string) {
 	d.knownExits.nodes.Store(node, true)
-	time.AfterFunc(knownlogs.ExitPause, func() {
+	time.AfterFunc(launch.KnownExitPause, func() {
 		d.mu.Lock()
 		isOver := d.stage == stopping
 		d.mu.Unlock()

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/each"
-	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -34,8 +33,8 @@ func (d *Deployment) exitEvent(node string, report agent.Exited) histories.Event
 			exit.Excuse = "after " + broken + ", which a correct system may not survive"
 		}
 	}
-	if exit.Excuse == "" && knownlogs.IsKnownExit(d.plan.Known, secrets.HideIn(exit)) {
-		exit.Excuse = knownlogs.ExitExcuse
+	if exit.Excuse == "" && launch.IsKnownExit(d.plan.Known, secrets.HideIn(exit)) {
+		exit.Excuse = launch.KnownExitExcuse
 	}
 	release := d.releases.starting(node)
 	cause, crash := crashes.Reason(exit.Tail)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/script/checklist"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 )
 
 // Checklist has the rules of Raft that an exploration has tested with scripts.
@@ -68,13 +68,13 @@ func (c Checklist) Count(result RuleResult) int {
 
 // String counts the rules by their results.
 func (c Checklist) String() string {
-	var count checklist.Count
+	var count rules.LineCount
 	for _, r := range c {
 		if r.NotTried {
 			count.NotTried++
 			continue
 		}
-		line := checklist.Line{Result: checklist.Result(r.Result)}
+		line := rules.Line{Result: rules.LineResult(r.Result)}
 		if r.IsUnconfirmed() {
 			line.Why = string(r.Observed)
 		}

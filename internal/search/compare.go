@@ -14,8 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/search/contrast"
-	"github.com/capsize-raft/capsize/internal/search/sources/variants"
+	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
@@ -24,27 +23,27 @@ import (
 // This file explains a failure by what its tests have in common, and the passed tests lack. A variant is a test that
 // was made to resemble a failed one. A family is a group of failed tests with a common origin; see [comparedFamily].
 
-// comparedTests has the tests of a search for [contrast.Shared]. It is safe for concurrent use.
+// comparedTests has the tests of a search for [sharedEvents]. It is safe for concurrent use.
 type comparedTests struct {
 	mu     sync.Mutex
-	passed contrast.Tests
+	passed contrastTests
 	// similar counts the passed tests that were made to resemble a failed one.
 	similar int
 	// failed groups the failed tests by the kind and the cause of their failure.
-	failed map[string]*contrast.Tests
+	failed map[string]*contrastTests
 }
 
 // failedLike returns the tests that have failed in the same way as f, and creates the set if there is none yet. The
 // caller holds c.mu.
 //
 // Tests with several Raft groups are kept apart, because their timelines show no leaders.
-func (c *comparedTests) failedLike(f *results.Failure) *contrast.Tests {
+func (c *comparedTests) failedLike(f *results.Failure) *contrastTests {
 	key := f.Kind + " " + f.Cause
 	if hasGroups(f.Run) {
 		key += " with groups"
 	}
 	if c.failed[key] == nil {
-		c.failed[key] = new(contrast.Tests)
+		c.failed[key] = new(contrastTests)
 	}
 	return c.failed[key]
 }
@@ -85,7 +84,7 @@ func (c *comparedTests) addPassed(run *reports.Run, seen observation, isSimilar 
 func (c *comparedTests) sharedEvents(f *results.Failure) []evidence.SharedEvent {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return contrast.Shared(failedTest(reports.RunOf(f.Run), ""), c.failedLike(f), &c.passed)
+	return sharedEvents(failedTest(reports.RunOf(f.Run), ""), c.failedLike(f), &c.passed)
 }
 
 // addToComparison adds a test that has failed, or that has passed to its end and without a known finding. resembled is
@@ -248,11 +247,11 @@ func (s *shrinker) usefulKinds(lacksFailed, lacksContrast bool) []comparedKind {
 }
 
 // keepsOriginalSeed reports whether test number n of a comparison, from 0, keeps the seed of the failed test if it is a
-// variant. One in [variants.SimilarOneIn] rounds does, beginning with the second: the tests 3 to 5, 12 to 14, and so
+// variant. One in [sources.SimilarOneIn] rounds does, beginning with the second: the tests 3 to 5, 12 to 14, and so
 // on. A round has as many tests as there are kinds, so that the choice of the seed is independent of that of the kind.
 func keepsOriginalSeed(n int) bool {
 	round := n / numComparedKinds
-	return round%variants.SimilarOneIn == 1
+	return round%sources.SimilarOneIn == 1
 }
 
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
@@ -274,7 +273,7 @@ func (s *shrinker) nextToCompare(
 	case comparedVariant:
 		// The variant is made below, where it also replaces a missing neighbour.
 	}
-	return variants.Of(s.subject, failed, keepsSeed), f, nil
+	return sources.VariantOf(s.subject, failed, keepsSeed), f, nil
 }
 
 // explainAll adds to the run of each failure what its tests have in common, and writes its reports again.

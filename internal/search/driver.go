@@ -8,7 +8,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
-	"github.com/capsize-raft/capsize/internal/search/sources/repetitions"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -28,7 +27,7 @@ type driver struct {
 
 	// These sources are also used before or after the phases.
 	rules       *rulelist.Source
-	repetitions *repetitions.Source
+	repetitions *sources.Repetitions
 	drawn       *drawn.Source
 	cells       *cells.Source
 

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/search/contrast"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -35,32 +34,32 @@ func hasGroups(run *results.Run) bool {
 
 // passedTest describes a run that has passed by all its events. Unlike those of a failed run, they include the lines of
 // the first start, so that a line which a node logs at every start cannot seem to explain a failure.
-func passedTest(run *reports.Run, seen observation) (test contrast.Test) {
+func passedTest(run *reports.Run, seen observation) (test contrastTest) {
 	t := timelineOf(run)
 	for _, e := range timeline.EventsOf(t, t.End()) {
-		test.Events = append(test.Events, contrast.Event{Event: e})
+		test.Events = append(test.Events, contrastEvent{Event: e})
 	}
 	for node, templates := range seen.templates {
 		for template := range templates {
-			test.Events = append(test.Events, contrast.Event{Kind: template, Node: node})
+			test.Events = append(test.Events, contrastEvent{Kind: template, Node: node})
 		}
 	}
 	return test
 }
 
 // failedTest describes a run that has failed by the events that have preceded its violation. A forbidden log line
-// counts as the beginning of the violation if there is one by then. For family, see [contrast.Test].
-func failedTest(run *reports.Run, family string) contrast.Test {
+// counts as the beginning of the violation if there is one by then. For family, see [contrastTest].
+func failedTest(run *reports.Run, family string) contrastTest {
 	cause := run.Cause()
 	if line, found := firstForbiddenLine(run, cause.Began); found {
-		return contrast.Test{Events: eventsBefore(run, line.At), Affected: line.Node, Family: family}
+		return contrastTest{Events: eventsBefore(run, line.At), Affected: line.Node, Family: family}
 	}
-	return contrast.Test{Events: eventsBefore(run, cause.Began), Affected: cause.Affected, Family: family}
+	return contrastTest{Events: eventsBefore(run, cause.Began), Affected: cause.Affected, Family: family}
 }
 
 // firstForbiddenLine returns the earliest log line that is a violation itself, such as a panic of a node which was
 // asked to stop. It searches the logs up to the time until, because the checker of the logs does not record times.
-func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.Event, found bool) {
+func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrastEvent, found bool) {
 	for _, node := range run.Nodes {
 		lines := timedLines(run, node, until)
 		i := indexOfForbidden(lines, run.Results)
@@ -76,9 +75,9 @@ func firstForbiddenLine(run *reports.Run, until time.Duration) (first contrast.E
 }
 
 // indexOfForbidden returns the position of the first line that the checker of the logs has reported, or -1.
-func indexOfForbidden(lines []contrast.Event, results []checkers.Result) int {
+func indexOfForbidden(lines []contrastEvent, results []checkers.Result) int {
 	findings := checkers.Reported(nil, results...)
-	return slices.IndexFunc(lines, func(e contrast.Event) bool {
+	return slices.IndexFunc(lines, func(e contrastEvent) bool {
 		return slices.ContainsFunc(findings, func(f checkers.Finding) bool {
 			return f.Line != nil && f.Line.Node == e.Node && strings.Contains(e.Line, f.Line.Text)
 		})
@@ -86,21 +85,21 @@ func indexOfForbidden(lines []contrast.Event, results []checkers.Result) int {
 }
 
 // eventsBefore returns the events of a failed test until its violation began, in their order.
-func eventsBefore(run *reports.Run, began time.Duration) (events []contrast.Event) {
+func eventsBefore(run *reports.Run, began time.Duration) (events []contrastEvent) {
 	for _, node := range run.Nodes {
 		events = append(events, linesBefore(run, node, began)...)
 	}
 	for _, e := range timeline.EventsOf(timelineOf(run), began) {
-		events = append(events, contrast.Event{Event: e})
+		events = append(events, contrastEvent{Event: e})
 	}
-	slices.SortStableFunc(events, func(a, b contrast.Event) int { return cmp.Compare(a.At, b.At) })
+	slices.SortStableFunc(events, func(a, b contrastEvent) int { return cmp.Compare(a.At, b.At) })
 	return events
 }
 
 // linesBefore returns the last line of each template that a node has logged from the start of the clients until a time.
 // The lines end before the output of a crash or a forbidden line, which is the violation itself. Lines with secrets,
 // and lines that a fault causes in any system, are omitted.
-func linesBefore(run *reports.Run, node string, until time.Duration) (events []contrast.Event) {
+func linesBefore(run *reports.Run, node string, until time.Duration) (events []contrastEvent) {
 	lines := withoutCrash(timedLines(run, node, until), run.Results, node)
 	if i := indexOfForbidden(lines, run.Results); i >= 0 {
 		lines = lines[:i]
@@ -121,7 +120,7 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 }
 
 // timedLines returns the lines of a node from the start of the clients until a time, without their kinds.
-func timedLines(run *reports.Run, node string, until time.Duration) (lines []contrast.Event) {
+func timedLines(run *reports.Run, node string, until time.Duration) (lines []contrastEvent) {
 	clock := logtime.Clock{Began: run.Started, Arrivals: logtime.LoadArrivals(run.Logs[node])}
 	// A line without a timestamp gets the time of the line before it. Until the first timestamp, the time is negative,
 	// so those lines are omitted like the ones that precede the clients.
@@ -131,21 +130,21 @@ func timedLines(run *reports.Run, node string, until time.Duration) (lines []con
 			at = now
 		}
 		if 0 <= at && at <= until {
-			lines = append(lines, contrast.Event{Node: node, At: at, Line: line})
+			lines = append(lines, contrastEvent{Node: node, At: at, Line: line})
 		}
 	})
 	return lines
 }
 
 // withoutCrash cuts off the lines of a node at the reason for its unexpected exit, if it has had one.
-func withoutCrash(lines []contrast.Event, results []checkers.Result, node string) []contrast.Event {
+func withoutCrash(lines []contrastEvent, results []checkers.Result, node string) []contrastEvent {
 	for _, f := range checkers.Reported(nil, results...) {
 		end := f.Exit
 		if end == nil || end.Node != node || end.Exit == nil {
 			continue
 		}
 		output := evidence.CrashOutputOf(end.Exit, end.Time)
-		i := slices.IndexFunc(lines, func(e contrast.Event) bool { return output.Has(e.Line, e.At) })
+		i := slices.IndexFunc(lines, func(e contrastEvent) bool { return output.Has(e.Line, e.At) })
 		if i >= 0 {
 			return lines[:i]
 		}

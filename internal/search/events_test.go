@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logtime"
-	"github.com/capsize-raft/capsize/internal/search/contrast"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -76,7 +75,7 @@ func TestOnlyTheSystemsOwnLinesBeforeTheViolationAreCompared(t *testing.T) {
 		9 * time.Second: "transferring to n3; compacted the log",
 	} {
 		t.Run(fmt.Sprintf("until=%v", until), func(t *testing.T) {
-			got := lists.Join(eventsBefore(run, until), "; ", func(e contrast.Event) string { return e.Line })
+			got := lists.Join(eventsBefore(run, until), "; ", func(e contrastEvent) string { return e.Line })
 			if got != want {
 				t.Errorf("until %s the lines are %q, want %q", until, got, want)
 			}

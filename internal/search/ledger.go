@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/search/contrast"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -82,7 +81,7 @@ func newLedger(s *subject.Subject, o Options) *ledger {
 		hasCalibration: !o.Near,
 		onProgress:     o.Progress,
 		line:           &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
-		compared:       comparedTests{failed: make(map[string]*contrast.Tests)},
+		compared:       comparedTests{failed: make(map[string]*contrastTests)},
 		coverage:       newEventCounter(),
 		reach:          newReach(),
 		storage:        make(storage),

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/search/sources/variants"
+	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
@@ -209,7 +209,7 @@ func (r *releaseComparison) findOrigin(
 func (r *releaseComparison) variantOf(t trial.Test) trial.Test {
 	r.ledger.mu.Lock()
 	defer r.ledger.mu.Unlock()
-	return variants.Of(r.subject, t, false /* keepsSeed */)
+	return sources.VariantOf(r.subject, t, false /* keepsSeed */)
 }
 
 // addVariant runs a variant with the release and with the working copy, and counts which of them fail like failed.

@@ -6,7 +6,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/search/replay"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -41,10 +40,10 @@ func (s *shrinker) replayAll(ctx context.Context) {
 //
 // They can differ because the first run shared its process with earlier tests. If new processes agree on a history that
 // fails in the same way, the failure gets such a run instead, so that its report shows what its command repeats.
-func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (replay.Comparison, error) {
+func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (trial.RecordComparison, error) {
 	first, err := trial.LoadOutcome(rundir.Directory(f.Run.Dir))
 	if err != nil {
-		return replay.Comparison{}, err
+		return trial.RecordComparison{}, err
 	}
 	second, comparison, err := s.repeatInNewProcess(ctx, first, f.Checker)
 	if err != nil {
@@ -76,23 +75,23 @@ func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (repla
 
 // repeatInNewProcess runs the saved plan of a run that a checker has failed, and compares the new run with it.
 func (s *shrinker) repeatInNewProcess(ctx context.Context, failed *trial.Outcome, checker string) (
-	*trial.Outcome, replay.Comparison, error,
+	*trial.Outcome, trial.RecordComparison, error,
 ) {
 	saved, err := trial.LoadTest(rundir.Directory(failed.Run.Dir))
 	if err != nil {
-		return nil, replay.Comparison{}, err
+		return nil, trial.RecordComparison{}, err
 	}
 	saved.Plan.Runs = s.subject.Plan.Runs
 	saved.NeedsNewProcess = true
 	result, err := s.subject.Runner.Run(ctx, saved)
 	if err != nil {
-		return nil, replay.Comparison{}, err
+		return nil, trial.RecordComparison{}, err
 	}
 	again, err := trial.LoadOutcome(rundir.Directory(result.Run.Dir))
 	if err != nil {
 		discard(result.Run.Dir)
-		return nil, replay.Comparison{}, err
+		return nil, trial.RecordComparison{}, err
 	}
 	failsAgain := tally.ViolationOf(result.Judgement, []string{checker}) != nil
-	return again, replay.Compare(replay.RecordOf(failed.Run.History), replay.RecordOf(again.Run.History), failsAgain), nil
+	return again, trial.CompareRecords(trial.RecordOf(failed.Run.History), trial.RecordOf(again.Run.History), failsAgain), nil
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -152,18 +151,18 @@ func (c *conclusion) whyRulesFallShort() string {
 }
 
 // countRules counts the results of the rules that decide whether enough of a checklist has held.
-func countRules(lines results.Checklist) checklist.Count {
-	var counted checklist.Count
+func countRules(lines results.Checklist) rules.LineCount {
+	var counted rules.LineCount
 	for _, line := range lines {
 		switch {
 		case isOnlySetAside(line):
 			// A correct system must be able to pass, even if something is set aside in every script. This case comes
 			// first, because such a line may name a lack too.
-			counted.Add(checklist.Line{Result: checklist.Held})
+			counted.Add(rules.Line{Result: rules.Held})
 		case line.Lack != "":
 			// A rule for which the system or its cluster lacks something does not count at all.
 		default:
-			counted.Add(checklist.Line{Result: checklist.Result(line.Result)})
+			counted.Add(rules.Line{Result: rules.LineResult(line.Result)})
 		}
 	}
 	return counted

@@ -37,9 +37,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
-	"github.com/capsize-raft/capsize/internal/search/sources/repetitions"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
-	"github.com/capsize-raft/capsize/internal/search/sources/variants"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -255,7 +253,7 @@ func (s *search) onlySource() (sources.Source, error) {
 	if !s.options.Near {
 		return nil, nil
 	}
-	source, err := variants.New(s.subject)
+	source, err := sources.NewVariants(s.subject)
 	if err != nil {
 		return nil, err
 	}
@@ -355,7 +353,7 @@ func newSearchOf(o Options, subj *subject.Subject) *search {
 	s.release = &releaseComparison{
 		subject: subj, ledger: s.ledger, runner: s.runner, out: o.Out, parallel: s.options.Parallel,
 	}
-	repeated := repetitions.New(subj)
+	repeated := sources.NewRepetitions(subj)
 	s.driver = &driver{
 		subject:     subj,
 		ledger:      s.ledger,

@@ -5,10 +5,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/search/sources"
-	"github.com/capsize-raft/capsize/internal/search/sources/diskerrors"
-	"github.com/capsize-raft/capsize/internal/search/sources/examinations"
-	"github.com/capsize-raft/capsize/internal/search/sources/failovers"
-	"github.com/capsize-raft/capsize/internal/search/sources/lifecycles"
 )
 
 // This file decides which source may start a test when. The tests begin in rounds: one of the main sources starts a
@@ -52,14 +48,14 @@ const roundsPerExamination = 3
 
 // phases is the table of the sources of a calibrated search, with their order and their shares.
 func (d *driver) phases() []phase {
-	promised := lifecycles.New(d.subject)
-	diskErrors := diskerrors.New(d.subject)
-	examined := examinations.New(d.subject)
+	promised := sources.NewLifecycles(d.subject)
+	diskErrors := sources.NewDiskErrors(d.subject)
+	examined := sources.NewExaminations(d.subject)
 	// These sources follow the tests of both phases.
 	rare := []turn{
 		{source: examined, isDue: oneIn(roundsPerExamination), elections: cellElections},
 		// This source keeps its own share, because the duration of its tests differs too much between systems.
-		{source: failovers.New(d.subject, d.ledger.meanTest), isDue: always, elections: 2 * cellElections},
+		{source: sources.NewFailovers(d.subject, d.ledger.meanTest), isDue: always, elections: 2 * cellElections},
 		{source: promised, isDue: afterRounds(func() int { return d.lifecycleDistance(promised.NextPass()) })},
 		{
 			source:    diskErrors,

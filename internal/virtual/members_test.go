@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -52,7 +52,7 @@ func TestEveryChangeOfTheMembersTakesEffectAndRepeats(t *testing.T) {
 	if phases[histories.TookEffect] != len(steps) || phases[histories.Healed] != len(steps) {
 		t.Errorf("of %d steps: %v", len(steps), phases)
 	}
-	if comparison := replay.Compare(replay.RecordOf(first), replay.RecordOf(run()), true); !comparison.Exact {
+	if comparison := trial.CompareRecords(trial.RecordOf(first), trial.RecordOf(run()), true); !comparison.Exact {
 		t.Error(comparison.Text)
 	}
 }

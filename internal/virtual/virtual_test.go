@@ -19,7 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
-	"github.com/capsize-raft/capsize/internal/search/replay"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/internal/virtual"
 	"github.com/capsize-raft/capsize/internal/virtual/simulator"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -166,7 +166,7 @@ func TestTheEndOfAProcessAndWhatIsNotSimulatedAreNamed(t *testing.T) {
 // repeats runs seeds under faults, each in a new simulator, and then all of them in one, in the opposite order.
 func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 	t.Helper()
-	history := func(seed uint64) replay.Record {
+	history := func(seed uint64) trial.Record {
 		plan.Seed, plan.Nodes, plan.Rate, plan.TimeLimit, plan.MinOK = seed, 3, 50, 20*time.Second, 1
 		plan.Nemesis, plan.NemesisInterval = []string{"all"}, time.Second
 		_, report, err := runInSession(t, plan)
@@ -176,9 +176,9 @@ func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 		if slices.Contains(report.Notes, virtual.UnsafeReuseNote) {
 			t.Errorf("seed %d: %s", seed, virtual.UnsafeReuseNote)
 		}
-		return replay.RecordOf(report.History)
+		return trial.RecordOf(report.History)
 	}
-	first := make(map[uint64]replay.Record)
+	first := make(map[uint64]trial.Record)
 	for seed := uint64(1); seed <= seeds; seed++ {
 		session.EndSimulators()
 		first[seed] = history(seed)
@@ -187,7 +187,7 @@ func repeats(t *testing.T, plan harness.Plan, seeds uint64) {
 		}
 	}
 	for seed := seeds; seed > 0; seed-- {
-		if comparison := replay.Compare(first[seed], history(seed), true); !comparison.Exact {
+		if comparison := trial.CompareRecords(first[seed], history(seed), true); !comparison.Exact {
 			t.Errorf("seed %d: %s", seed, comparison.Text)
 		}
 	}

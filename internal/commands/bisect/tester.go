@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/search/sources/variants"
+	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -212,9 +212,9 @@ func (b *batch) next() (test *trial.Test, isCounted bool) {
 	b.begun++
 	// As long as no variant has failed, the bug may need the choices of the original seed.
 	isRare := len(b.repeated) == 1 && !b.counts.hasBug() && !b.subject.Timing.WallClock
-	keepsSeed := isRare && b.begun%variants.SimilarOneIn == 0
+	keepsSeed := isRare && b.begun%sources.SimilarOneIn == 0
 	original := b.failure.tests[b.begun%len(b.failure.tests)]
-	return new(variants.Of(b.subject, *b.inTree(original), keepsSeed)), !keepsSeed
+	return new(sources.VariantOf(b.subject, *b.inTree(original), keepsSeed)), !keepsSeed
 }
 
 // record adds the outcome of a test to the tally. If the test could not run, err says why.

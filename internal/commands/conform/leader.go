@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/run/clients"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -17,18 +17,18 @@ import (
 // leaderClient is a client of one node. If the node is down, or refuses an operation because it is not the leader,
 // the operation is sent to another one, as in a run.
 type leaderClient struct {
-	*clients.Clients
-	last   clients.Client // the client that was asked last
-	served string         // its node
+	*clientloop.OpenClients
+	last   clientloop.OpenClient // the client that was asked last
+	served string                // its node
 	// movesOn is true if the next operation goes to another node after an indeterminate error that a rule describes.
 	movesOn bool
 }
 
 // openLeaderClient opens a client of node, which must not fail.
 func openLeaderClient(system systems.System, cluster clusters.Cluster, node string) (*leaderClient, error) {
-	c := &clients.Clients{System: system, Cluster: cluster, Home: node}
+	c := &clientloop.OpenClients{System: system, Cluster: cluster, Home: node}
 	first, err := c.Of(node)
-	return &leaderClient{Clients: c, last: first, served: node}, err
+	return &leaderClient{OpenClients: c, last: first, served: node}, err
 }
 
 func (c *leaderClient) ask(
@@ -81,6 +81,6 @@ func (c *leaderClient) PerformByName(
 func (c *leaderClient) Capabilities() systems.ClientCapabilities { return c.last.Can }
 
 func (c *leaderClient) Close() error {
-	c.Clients.Close()
+	c.OpenClients.Close()
 	return nil
 }

@@ -34,7 +34,7 @@ var catalog = []Demand{
 		Unmet:   "the members could not be changed to make NODE a voter again",
 		Excuses: DuringFaults,
 	},
-	// internal/run/checks/absences
+	// internal/run/checks
 	{
 		Key:     "leader-stays",
 		Checker: Progress,
@@ -77,7 +77,7 @@ var catalog = []Demand{
 		Met:     "each restore kept the last write",
 		Unmet:   "the restore from a backup of NODE lost a write",
 	},
-	// internal/run/checks/failovers
+	// internal/run/checks
 	{
 		Key:     "reads-answered",
 		Checker: Progress,
@@ -86,7 +86,7 @@ var catalog = []Demand{
 		Unmet:   "a read gets no answer after a failover",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/fewvoters
+	// internal/run/checks
 	{
 		Key:     "write-changed",
 		Checker: Progress,
@@ -95,7 +95,7 @@ var catalog = []Demand{
 		Unmet:   "no write was accepted after a change of NODE",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/firststart
+	// internal/run/checks
 	{
 		Key:     "cluster-formed",
 		Checker: OneCluster,
@@ -104,14 +104,14 @@ var catalog = []Demand{
 		Unmet:   "the cluster did not form after the faults of its first start",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/groups
+	// internal/run/checks
 	{
 		Key:     "write-kept",
 		Checker: Writes,
 		Class:   Safety,
 		Unmet:   "a write from before the faults was lost",
 	},
-	// internal/run/checks/groups
+	// internal/run/checks
 	{
 		Key:     "group-led",
 		Checker: Writes,
@@ -120,7 +120,7 @@ var catalog = []Demand{
 		Unmet:   "no leader was found after healing",
 		Excuses: NeedsEveryNode | SendsNoRequest,
 	},
-	// internal/run/checks/latent
+	// internal/run/checks
 	{
 		Key:     "reads-again",
 		Checker: Progress,
@@ -191,7 +191,7 @@ var catalog = []Demand{
 		Unmet:   "the node NODE never leaves its joint configuration",
 		Excuses: NeedsEveryNode | OfMembers,
 	},
-	// internal/run/checks/onecluster
+	// internal/run/checks
 	{
 		Key:     "one-cluster",
 		Checker: OneCluster,
@@ -199,7 +199,7 @@ var catalog = []Demand{
 		Met:     "the nodes had each other's writes",
 		Unmet:   "the nodes have formed more than one cluster",
 	},
-	// internal/run/checks/onecluster
+	// internal/run/checks
 	{
 		Key:     "node-joined",
 		Checker: OneCluster,
@@ -208,7 +208,7 @@ var catalog = []Demand{
 		Unmet:   "the node NODE started empty and does not join the cluster",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/preload
+	// internal/run/checks
 	{
 		Key:     "preload-kept",
 		Checker: Preload,
@@ -216,7 +216,7 @@ var catalog = []Demand{
 		Met:     "the preloaded values that were read were intact on NODE",
 		Unmet:   "a preloaded value is lost or damaged on NODE",
 	},
-	// internal/run/checks/preload
+	// internal/run/checks
 	{
 		Key:     "preload-serves",
 		Checker: Preload,
@@ -224,7 +224,7 @@ var catalog = []Demand{
 		Unmet:   "a preloaded value cannot be read from NODE",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/recreate
+	// internal/run/checks
 	{
 		Key:     "group-emptied",
 		Checker: Membership,
@@ -232,7 +232,7 @@ var catalog = []Demand{
 		Met:     "a deletion left no value behind",
 		Unmet:   "a value from before the deletion is still there",
 	},
-	// internal/run/checks/recreate
+	// internal/run/checks
 	{
 		Key:     "recreated-kept",
 		Checker: Membership,
@@ -240,7 +240,7 @@ var catalog = []Demand{
 		Met:     "the writes after a deletion were kept",
 		Unmet:   "a write from after the deletion was lost",
 	},
-	// internal/run/checks/recreate
+	// internal/run/checks
 	{
 		Key:     "recreated-serves",
 		Checker: Membership,
@@ -248,7 +248,7 @@ var catalog = []Demand{
 		Unmet:   "no read was answered after healing",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/rejoins
+	// internal/run/checks
 	{
 		Key:     "node-rejoins",
 		Checker: Progress,
@@ -265,7 +265,7 @@ var catalog = []Demand{
 		Met:     "changes of the replicas lasted",
 		Unmet:   "the members have changed without a request",
 	},
-	// internal/run/checks/stops
+	// internal/run/checks
 	{
 		Key:     "stop-ends",
 		Checker: Shutdown,
@@ -273,7 +273,7 @@ var catalog = []Demand{
 		Unmet:   "the node NODE hangs when it is asked to stop",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/stuckkeys
+	// internal/run/checks
 	{
 		Key:     "key-readable",
 		Checker: Progress,
@@ -282,7 +282,7 @@ var catalog = []Demand{
 		Unmet:   "a key cannot be read after healing",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/stuckkeys
+	// internal/run/checks
 	{
 		Key:     "key-writable",
 		Checker: Writes,
@@ -291,7 +291,7 @@ var catalog = []Demand{
 		Unmet:   "a key accepts no write after healing",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/untouched
+	// internal/run/checks
 	{
 		Key:     "new-leader-commits",
 		Checker: Progress,
@@ -300,7 +300,7 @@ var catalog = []Demand{
 		Unmet:   "the node NODE wins elections but commits nothing",
 		Excuses: NeedsEveryNode | MayCut | ChoosesNodes,
 	},
-	// internal/run/checks/writes
+	// internal/run/checks
 	{
 		Key:     "write-stopped",
 		Checker: Writes,

@@ -4,15 +4,8 @@ import (
 	"context"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/checks/absences"
-	"github.com/capsize-raft/capsize/internal/run/checks/failovers"
-	"github.com/capsize-raft/capsize/internal/run/checks/fewvoters"
-	"github.com/capsize-raft/capsize/internal/run/checks/latent"
+	"github.com/capsize-raft/capsize/internal/run/checks"
 	"github.com/capsize-raft/capsize/internal/run/checks/limits"
-	"github.com/capsize-raft/capsize/internal/run/checks/onecluster"
-	"github.com/capsize-raft/capsize/internal/run/checks/rejoins"
-	"github.com/capsize-raft/capsize/internal/run/checks/states"
-	"github.com/capsize-raft/capsize/internal/run/checks/stuckkeys"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 )
 
@@ -25,8 +18,8 @@ type check func(context.Context) bool
 // only read come first, then the checks that write, and the checks that inject faults come last.
 func (r *Run) checks() []check {
 	env := r.Env
-	stuckKeys := &stuckkeys.Check{Env: env, Old: r.oldKeys}
-	rejoin := rejoins.Check{Env: env, Members: r.Members}
+	stuckKeys := &checks.StuckKeys{Env: env, Old: r.oldKeys}
+	rejoin := checks.Rejoins{Env: env, Members: r.Members}
 	allDemandsMet := func(context.Context) bool { return !env.Demands.AnyUnmet() }
 	if len(env.Questions) > 0 {
 		// The run is the control of another one, and has already answered its questions.
@@ -46,7 +39,7 @@ func (r *Run) checks() []check {
 		),
 		step(r.preload.Read),
 		section(env.MayProbe, step(r.groups.DemandLeaders)),
-		states.Check{Env: env}.Run,
+		checks.States{Env: env}.Run,
 
 		// From here on the checks write. If that changes a key of the workload, the old keys must be read first.
 		when(func() bool { return env.ProbeRepeatsUpdate }, step(r.oldKeys.Run)),
@@ -54,16 +47,16 @@ func (r *Run) checks() []check {
 
 		// An application's answers are judged before the faults of other checks can repair one of its nodes.
 		step(r.changes.Run),
-		failovers.Check{Env: env, Members: r.Members}.Run,
+		checks.Failovers{Env: env, Members: r.Members}.Run,
 
 		// This does not wait for the next section, which is skipped if the unfinished change keeps a node down.
 		step(r.Members.DemandJointLeft),
 
 		// Each of these relies on the ones before it, so the first failure ends the section.
 		section(r.writes.IsDue,
-			r.withProbeFaults(latent.CheckIdle),
+			r.withProbeFaults(checks.CheckAfterIdling),
 			r.writes.AfterHealing,
-			onecluster.Check{Env: env, Members: r.Members, StartWasDisturbed: r.FirstStart.FaultTime > 0}.Run,
+			checks.OneCluster{Env: env, Members: r.Members, StartWasDisturbed: r.FirstStart.FaultTime > 0}.Run,
 			r.Members.AfterHealing,
 			rejoin.IfStateLags,
 
@@ -75,12 +68,12 @@ func (r *Run) checks() []check {
 
 			// The absences come first, because a new leader would repair a follower that the current one neglects. The limits
 			// come last, because their large values slow down every later restart.
-			r.withProbeFaults(latent.Begin,
-				absences.Check,
-				absences.CheckStableLeader,
-				latent.ReadFromEachLeader,
-				latent.ReadAfterRestart,
-				fewvoters.Check,
+			r.withProbeFaults(checks.BeginLatent,
+				checks.Absences,
+				checks.CheckStableLeader,
+				checks.ReadFromEachLeader,
+				checks.ReadAfterRestart,
+				checks.FewVoters,
 				limits.Check,
 			),
 

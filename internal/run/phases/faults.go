@@ -5,7 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/run/customfault"
+	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -95,12 +95,12 @@ func keysInFile(keys string, can *systems.Capabilities) string {
 }
 
 // Procedures returns the faults that change Raft groups, the system's own faults and the late start, by name.
-func (r *Run) Procedures(deposit customfault.Deposit) map[string]schedule.Procedure {
+func (r *Run) Procedures(deposit disturb.Deposit) map[string]schedule.Procedure {
 	procedures := r.replicas.Procedures()
 	if r.Env.Can.GroupChanges.Delete != nil {
 		procedures["recreate-group"] = r.recreate.Procedure()
 	}
-	procedures[customfault.Name] = customfault.Procedure(r.Env, deposit)
+	procedures[disturb.CustomFault] = disturb.CustomProcedure(r.Env, deposit)
 	procedures[faultspec.LateStart] = r.FirstStart.LateStart()
 	return procedures
 }

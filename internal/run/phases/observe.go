@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
-	"github.com/capsize-raft/capsize/internal/run/checks/failovers"
+	"github.com/capsize-raft/capsize/internal/run/checks"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
@@ -26,7 +26,7 @@ const (
 // report, and the caller may skip some.
 func (r *Run) NeedsEveryLine() bool {
 	awaitsKnown := r.Env.Known.HasLogs() || len(r.Env.Known.Causes()) > 0
-	return r.Env.ReadsLogs() || r.awaitsSnapshots() || failovers.Applies(r.Env.Workload) || awaitsKnown
+	return r.Env.ReadsLogs() || r.awaitsSnapshots() || checks.FailoversApply(r.Env.Workload) || awaitsKnown
 }
 
 // Logged looks for the leader, snapshots and known bugs in a line of a node's log. If old is true, the line was logged

@@ -19,22 +19,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/run/checks"
 	"github.com/capsize-raft/capsize/internal/run/checks/emergency"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
-	"github.com/capsize-raft/capsize/internal/run/checks/firststart"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
-	"github.com/capsize-raft/capsize/internal/run/checks/groups"
 	"github.com/capsize-raft/capsize/internal/run/checks/lostchanges"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/checks/oldkeys"
-	"github.com/capsize-raft/capsize/internal/run/checks/preload"
-	"github.com/capsize-raft/capsize/internal/run/checks/recreate"
 	"github.com/capsize-raft/capsize/internal/run/checks/replicas"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
-	"github.com/capsize-raft/capsize/internal/run/checks/stops"
-	"github.com/capsize-raft/capsize/internal/run/checks/unasked"
-	"github.com/capsize-raft/capsize/internal/run/checks/writes"
-	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/traffic"
@@ -72,9 +64,9 @@ const BrokenLimit = time.Second
 type Run struct {
 	Env       *probe.Env
 	Starter   *launch.Starter
-	KnownLogs *knownlogs.Reader
+	KnownLogs *launch.KnownReader
 
-	FirstStart *firststart.Check
+	FirstStart *checks.FirstStart
 	Members    *members.Check
 	Emergency  *emergency.Check
 
@@ -86,15 +78,15 @@ type Run struct {
 	snapshotLog moves.SnapshotLog
 
 	followers  *followers.Check
-	groups     *groups.Check
-	preload    preload.Check
+	groups     *checks.Groups
+	preload    checks.Preload
 	replicas   *replicas.Check
-	recreate   *recreate.Check
+	recreate   *checks.Recreate
 	statuses   *statuses.Check
-	unasked    unasked.Check
+	unasked    statuses.Unasked
 	finalReads *finalreads.Check
-	oldKeys    *oldkeys.Check
-	writes     *writes.Check
+	oldKeys    *checks.OldKeys
+	writes     *checks.Writes
 	changes    *lostchanges.Check
 }
 
@@ -102,20 +94,20 @@ type Run struct {
 func New(config probe.Config, cluster Cluster) *Run {
 	config.Cluster = cluster
 	env := probe.NewEnv(config)
-	r := &Run{Env: env, cluster: cluster, KnownLogs: knownlogs.New(env), Members: members.New(env)}
+	r := &Run{Env: env, cluster: cluster, KnownLogs: launch.NewKnownReader(env), Members: members.New(env)}
 	r.followers = &followers.Check{Env: env, Members: r.Members}
 	r.Starter = launch.New(r.followers)
-	r.FirstStart = &firststart.Check{Env: env, Starter: r.Starter}
+	r.FirstStart = &checks.FirstStart{Env: env, Starter: r.Starter}
 	r.Emergency = &emergency.Check{Env: env, Members: r.Members, Starter: r.Starter}
-	r.groups = &groups.Check{Env: env}
-	r.preload = preload.Check{Env: env, Answers: r.followers}
+	r.groups = &checks.Groups{Env: env}
+	r.preload = checks.Preload{Env: env, Answers: r.followers}
 	r.replicas = &replicas.Check{Env: env, Members: r.Members}
-	r.recreate = &recreate.Check{Operator: r.replicas.Operator}
+	r.recreate = &checks.Recreate{Operator: r.replicas.Operator}
 	r.statuses = &statuses.Check{Env: env, Members: r.Members, Perform: cluster.Perform}
-	r.unasked = unasked.Check{Env: env, Members: r.Members}
+	r.unasked = statuses.Unasked{Env: env, Members: r.Members}
 	r.finalReads = finalreads.New(env)
-	r.oldKeys = &oldkeys.Check{Env: env, Reads: r.finalReads}
-	r.writes = &writes.Check{Env: env, Members: r.Members}
+	r.oldKeys = &checks.OldKeys{Env: env, Reads: r.finalReads}
+	r.writes = &checks.Writes{Env: env, Members: r.Members}
 	r.changes = &lostchanges.Check{Env: env, Members: r.Members}
 	r.clients = &traffic.Clients{
 		Env: env, Notify: cluster.Observe, MustServeReads: r.followers.MustServeReads,
@@ -138,7 +130,7 @@ func (r *Run) Test(ctx context.Context) error {
 	}
 
 	if env := r.Env; env.Hosts != nil {
-		stops.Watch(env, env.Adapter.Process(env.Hosts, env.Nodes[0]).Stop.Within)
+		checks.WatchStops(env, env.Adapter.Process(env.Hosts, env.Nodes[0]).Stop.Within)
 	}
 	// The polls continue during the checks, which need to know the leader.
 	r.statuses.Begin()

@@ -10,9 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/record/follow"
-	"github.com/capsize-raft/capsize/internal/run/checks/idle"
-	"github.com/capsize-raft/capsize/internal/run/checks/rejoins"
-	"github.com/capsize-raft/capsize/internal/run/checks/untouched"
+	"github.com/capsize-raft/capsize/internal/run/checks"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
@@ -84,11 +82,11 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 		CountsAllVotes: r.unasked.CountsAllVotes, ReviewVoters: r.unasked.ReviewNode,
 		RemovesDuplicates: env.Traits.RemovesDuplicates, HoldProbes: r.Starter.HoldProbes,
 		Demands: moves.Demands{
-			IdleCatchUp: idle.Check{Env: env}.DemandCatchUp,
-			Rejoin:      rejoins.Check{Env: env, Members: r.Members}.Demand,
-			SameState:   untouched.Check{Env: env}.CompareStates,
-			Read:        untouched.Check{Env: env}.DemandRead,
-			BarrenTerms: untouched.Check{Env: env}.ReportBarrenTerms,
+			IdleCatchUp: checks.Idle{Env: env}.DemandCatchUp,
+			Rejoin:      checks.Rejoins{Env: env, Members: r.Members}.Demand,
+			SameState:   checks.Untouched{Env: env}.CompareStates,
+			Read:        checks.Untouched{Env: env}.DemandRead,
+			BarrenTerms: checks.Untouched{Env: env}.ReportBarrenTerms,
 		},
 	}
 	if env.Statuses.Ask != nil || env.ReadsLogs() {

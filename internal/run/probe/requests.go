@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
-	"github.com/capsize-raft/capsize/internal/run/clients"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
@@ -99,13 +99,13 @@ func (r Requests) StartClients(ctx context.Context, n int, use func(context.Cont
 // NewClient returns a client, which the caller must close.
 func (r Requests) NewClient() *Client {
 	open := r.env.Timeouts.Clients(r.env.Timeouts.Starts.Begin, "", true)
-	return &Client{env: r.env, Clients: open, Timeout: r.env.AnswerTimeout}
+	return &Client{env: r.env, OpenClients: open, Timeout: r.env.AnswerTimeout}
 }
 
 // Client sends requests to the nodes that its caller chooses, and keeps its connections between them. It is pinned at
 // first, so that no node can answer for another. It is for one goroutine.
 type Client struct {
-	clients.Clients
+	clientloop.OpenClients
 	// Timeout limits the next request.
 	Timeout time.Duration
 	env     *Env

@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/run/clients"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 )
 
@@ -40,7 +40,7 @@ type Statuses struct {
 
 	env *Env
 	// idle holds the client of each node while no poll uses it. It is nil unless clients ask for the status.
-	idle map[string]chan *clients.Clients
+	idle map[string]chan *clientloop.OpenClients
 }
 
 func (s *Statuses) init(e *Env) {
@@ -51,10 +51,10 @@ func (s *Statuses) init(e *Env) {
 		*s = Statuses{Ask: s.byCommand, Interval: commandInterval, Timeout: cmp.Or(e.Can.AdminTimeout, commandTimeout)}
 	case e.Can.ClientStatus:
 		*s = Statuses{Ask: s.byClient, Interval: PollInterval, Timeout: programTimeout}
-		s.idle = make(map[string]chan *clients.Clients)
+		s.idle = make(map[string]chan *clientloop.OpenClients)
 		for _, node := range e.Nodes {
-			s.idle[node] = make(chan *clients.Clients, 1)
-			s.idle[node] <- &clients.Clients{System: e.Adapter, Cluster: e.Hosts, Pinned: true}
+			s.idle[node] = make(chan *clientloop.OpenClients, 1)
+			s.idle[node] <- &clientloop.OpenClients{System: e.Adapter, Cluster: e.Hosts, Pinned: true}
 		}
 	}
 	s.env = e
@@ -101,7 +101,7 @@ func (s *Statuses) PollWith(ctx context.Context, c *Client, node string) (histor
 		return s.poll(ctx, node, StateTimeout, s.Ask)
 	}
 	return s.poll(ctx, node, StateTimeout, func(ctx context.Context, node string) (histories.Status, error) {
-		return statusOf(ctx, &c.Clients, node)
+		return statusOf(ctx, &c.OpenClients, node)
 	})
 }
 
@@ -172,7 +172,7 @@ func (s *Statuses) byClient(ctx context.Context, node string) (histories.Status,
 	}
 }
 
-func statusOf(ctx context.Context, open *clients.Clients, node string) (histories.Status, error) {
+func statusOf(ctx context.Context, open *clientloop.OpenClients, node string) (histories.Status, error) {
 	client, err := open.Of(node)
 	if err != nil {
 		return histories.Status{}, err

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
-	"github.com/capsize-raft/capsize/internal/run/clients"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -98,8 +98,8 @@ func (t *Timeouts) LongestDemand(limit time.Duration) time.Duration {
 }
 
 // Clients returns the system's clients, which report to an observer when they start a program.
-func (t *Timeouts) Clients(observer startup.Observer, home string, pinned bool) clients.Clients {
-	open := clients.Clients{System: t.env.Adapter, Cluster: t.env.Hosts, Home: home, Pinned: pinned}
+func (t *Timeouts) Clients(observer startup.Observer, home string, pinned bool) clientloop.OpenClients {
+	open := clientloop.OpenClients{System: t.env.Adapter, Cluster: t.env.Hosts, Home: home, Pinned: pinned}
 	if t.env.Can.ClientPrograms {
 		open.System = observedAdapter{open.System, observer}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
-	"github.com/capsize-raft/capsize/internal/run/clients"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -184,7 +183,7 @@ func (c *Clients) opener() clientloop.Open {
 type adapterClient struct {
 	run    *Clients
 	router *leaders.Router
-	open   clients.Clients
+	open   clientloop.OpenClients
 	// startWasSlow is true if a client program has started slowly since the current request began.
 	startWasSlow bool
 }
@@ -210,7 +209,7 @@ func (c *adapterClient) Perform(ctx context.Context, op workloads.Op) clientloop
 	ctx = attached.With(ctx, func(v *attached.Values) { v.MayBeCut = mayBeCut })
 	// A start before the operation has used none of its timeout.
 	c.startWasSlow = false
-	var asked clients.Client
+	var asked clientloop.OpenClient
 	ask := func(others []string, first string, perform func(string, systems.KV) error) (node string, err error) {
 		// A stale read, like a final one, tests the node of its client.
 		node, asked, err = c.open.Ask(ctx, others, first, op.Stale, func(kv systems.KV) error {

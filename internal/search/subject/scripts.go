@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
@@ -122,7 +121,7 @@ func (s *Subject) ScriptTest(rule rules.Rule, seed uint64) (t trial.Test, suppor
 	plan.Nemesis = lists.Map(rule.With(options).Faults(), func(step schedule.Step) string { return step.Fault })
 	// Every test that looks for a bug has the role Drawn, even if it plays a script.
 	t = trial.Test{Role: trial.Drawn}
-	t.Faults.Script, plan.TimeLimit = checklist.Script(rule, election, s.canReset())
+	t.Faults.Script, plan.TimeLimit = rules.ScriptOf(rule, election, s.canReset())
 	t.Faults.Script.May = options
 	t.Plan = plan
 	if err := s.Runner.Validate(t); err != nil {

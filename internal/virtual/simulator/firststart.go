@@ -42,7 +42,7 @@ func (t *test) laterSteps() schedule.Schedule {
 	return later
 }
 
-// startNemesis is the [firststart.Nemesis] of a test.
+// startNemesis is the [checks.StartNemesis] of a test.
 type startNemesis struct {
 	t       *test
 	faults  *faults.Nemesis

@@ -7,19 +7,18 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
-	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 )
 
 // restartLater records an exit with a known finding, and starts the process again unless a fault takes it over first.
 func (t *test) restartLater(n *node, exit *histories.Exit, cause string) {
 	defer hooks.Leave().Enter()
-	exit.Excuse = knownlogs.ExitExcuse
+	exit.Excuse = launch.KnownExitExcuse
 	text := launch.DescribeExit(n.name, exit.Excuse, exit.String(), cause)
 	t.observed(histories.Event{F: histories.Exited, Node: n.name, Error: text, Exit: exit})
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.restart = time.AfterFunc(knownlogs.ExitPause, func() { t.restartNow(n) })
+	n.restart = time.AfterFunc(launch.KnownExitPause, func() { t.restartNow(n) })
 }
 
 // restartNow starts a process that waits for its restart after a known finding.

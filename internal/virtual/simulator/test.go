@@ -23,7 +23,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/knownlogs"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -296,7 +295,7 @@ func (t *test) exited(n *node, code int, refused string) {
 		return
 	}
 	exit, cause := n.exit(code)
-	if refused == "" && knownlogs.IsKnownExit(t.Known, exit) {
+	if refused == "" && launch.IsKnownExit(t.Known, exit) {
 		t.restartLater(n, exit, cause)
 		return
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/requests"
-	"github.com/capsize-raft/capsize/internal/run/clients"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -37,7 +37,7 @@ func (l *Learner) Survey(ctx context.Context, system systems.System, c clusters.
 	l.surveys++
 	changes, reads := requestsOf(marks.Of(systems.CapabilitiesOf(system)), own)
 	s := survey{
-		clients: clients.Clients{System: system, Cluster: c, Pinned: true}, reads: reads, number: l.surveys,
+		clients: clientloop.OpenClients{System: system, Cluster: c, Pinned: true}, reads: reads, number: l.surveys,
 		forwards: make(map[string]bool),
 	}
 	defer s.clients.Close()
@@ -61,7 +61,7 @@ func (l *Learner) Survey(ctx context.Context, system systems.System, c clusters.
 }
 
 type survey struct {
-	clients clients.Clients
+	clients clientloop.OpenClients
 	// nodes are in the order in which the present round asks them.
 	nodes   []string
 	reads   []request

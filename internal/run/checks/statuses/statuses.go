@@ -27,7 +27,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/checks/unasked"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -128,7 +127,7 @@ func (c *Check) investigate(ctx context.Context, s *suspicion) {
 	case c.Traits.IsSelfManaged():
 		c.updateVoters(ctx, s.Node)
 	case c.MayManageMembers():
-		unasked.Check{Env: c.Env, Members: c.Members}.ReviewNode(ctx, s.Node, s.Witnesses, s.Since)
+		Unasked{Env: c.Env, Members: c.Members}.ReviewNode(ctx, s.Node, s.Witnesses, s.Since)
 	case s.Invariant == invariants.CommitRule:
 		c.doubtUnlisted(ctx, s.Node)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/script/checklist"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -18,8 +17,8 @@ import (
 
 // notApplicableIfSetAside returns line unchanged, unless the rule has held only because its run has set an observation
 // aside instead of judging it. In that case it returns a line that says "not applicable" and names the observation.
-func notApplicableIfSetAside(line checklist.Line, o *trial.Outcome) checklist.Line {
-	if line.Result != checklist.Held {
+func notApplicableIfSetAside(line rules.Line, o *trial.Outcome) rules.Line {
+	if line.Result != rules.Held {
 		return line
 	}
 	// This source has made the test from a rule, so the lookup cannot fail.
@@ -33,7 +32,7 @@ func notApplicableIfSetAside(line checklist.Line, o *trial.Outcome) checklist.Li
 		case isStaleRead && !rule.Reads:
 			// A stale read matters only to the rules about reads.
 		case isStaleRead, seen.QualifiesVerdict():
-			return checklist.Line{Result: checklist.NotApplicable, Why: aside.Prefix + seen.String()}
+			return rules.Line{Result: rules.NotApplicable, Why: aside.Prefix + seen.String()}
 		}
 	}
 	return line
@@ -104,7 +103,7 @@ func (s *Source) resultOf(o *trial.Outcome, reach rules.Reach) (result results.R
 	if !o.Decided() {
 		undecided = cmp.Or(o.Judgement.Headline, "its run is undecided")
 	}
-	line := notApplicableIfSetAside(checklist.LineOf(reach, undecided, o.LowersSnapshots()), o)
+	line := notApplicableIfSetAside(rules.LineOf(reach, undecided, o.LowersSnapshots()), o)
 	// A missing snapshot needs advice, which depends on whether the test had a setting that makes snapshots frequent.
 	switch {
 	case reach.NoSnapshot && o.LowersSnapshots():

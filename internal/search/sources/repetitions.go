@@ -1,0 +1,66 @@
+package sources
+
+// This file is the source that plays the rules of Raft again. The checklist plays each rule once, mostly with
+// the default settings. Some bugs need other settings, or other habits, which are the settings that choose among
+// correct implementations, such as the way to confirm reads.
+
+import (
+	"math/rand/v2"
+
+	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
+)
+
+// randomStream selects the stream of random numbers from which this source draws for a seed. Its value is arbitrary,
+// but changing it gives every seed another test.
+const randomStream = 100
+
+// Repetitions repeats the rules that have held, in turn. It skips the others, because a rule that has failed has shown its
+// finding already, and one that was not reached probably does not suit the system.
+type Repetitions struct {
+	subject *subject.Subject
+	// held has the rules in the order in which they are to be repeated.
+	held []rules.Rule
+}
+
+// NewRepetitions returns a source that has no rule yet.
+func NewRepetitions(s *subject.Subject) *Repetitions { return &Repetitions{subject: s} }
+
+// AddIfHeld adds a rule to the ones that are repeated, if its result in the checklist says that it has held.
+func (s *Repetitions) AddIfHeld(rule rules.Rule, result results.RuleResult) {
+	if result == results.RuleHeld {
+		s.held = append(s.held, rule)
+	}
+}
+
+// Next draws the settings and the habits for a test of the next rule. It returns nil if no rule has held yet, or if
+// the system does not support the drawn test, in which case the rule waits for its next turn.
+func (s *Repetitions) Next() (*trial.Test, error) {
+	if len(s.held) == 0 {
+		return nil, nil
+	}
+	rule := s.held[0]
+	s.held = append(s.held[1:], rule)
+	return s.testOf(rule, s.subject.NextScriptSeed()), nil
+}
+
+// testOf draws the settings and the habits for a test of a script. It returns nil if the system does not support it.
+func (s *Repetitions) testOf(rule rules.Rule, seed uint64) *trial.Test {
+	random := rand.New(rand.NewPCG(seed, randomStream))
+	// ScriptTest makes snapshots frequent and messages small if the rule says that it needs that. This copy of the rule
+	// asks for each of the two in half of the tests, even if the original does not.
+	rule.Snapshots = rule.Snapshots || random.IntN(2) == 0
+	rule.Batches = rule.Batches || random.IntN(2) == 0
+	t, support := s.subject.ScriptTest(rule, seed)
+	if !support.Works {
+		return nil
+	}
+	t.Plan.Settings = append(t.Plan.Settings, s.subject.System.DrawHabits(seed)...)
+	return &t
+}
+
+// Observe only says whether the test counts. It does not update the checklist, because the search does that at its end
+// for the tests that have failed.
+func (s *Repetitions) Observe(o *trial.Outcome) Use { return CountIfTested(o) }
