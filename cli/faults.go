@@ -10,7 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/deploy/unsupervised"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -143,7 +143,7 @@ func whyNotSupervised(about schedule.About, params schedule.Params) string {
 		return ""
 	}
 	for _, ability := range about.Needs(params) {
-		if why := unsupervised.Abilities[ability]; why != "" {
+		if why := deploy.UnsupervisedAbilities[ability]; why != "" {
 			return why
 		}
 	}

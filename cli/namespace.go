@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/programs/namespace"
+	"github.com/capsize-raft/capsize/internal/programs"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -70,7 +70,7 @@ func inNamespace(cmd *cobra.Command, plan *harness.Plan, to *url.URL, status *ha
 	defer func() { _ = message.Close() }() // only read
 	childRuns.Store(true)
 	defer childRuns.Store(false)
-	exit, err := namespace.Run(cmd.Context())
+	exit, err := programs.RunInNamespace(cmd.Context())
 	_ = os.Unsetenv(handoverVariable) // it fails only for an invalid name
 	if err != nil {
 		return false, nil

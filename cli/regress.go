@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
-	"github.com/capsize-raft/capsize/internal/commands/repeat"
 )
 
 // regressFlags are the flags of regress.
@@ -77,7 +76,7 @@ no saved test.`,
 // regressResults is what regress prints with --json.
 type regressResults struct {
 	// Expects is always "absent", because the bug of a saved test must not return.
-	Expects string          `json:"expects" mask:"-"`
-	Status  harness.Status  `json:"status"`
-	Tests   []repeat.Result `json:"tests"`
+	Expects string           `json:"expects" mask:"-"`
+	Status  harness.Status   `json:"status"`
+	Tests   []regress.Result `json:"tests"`
 }

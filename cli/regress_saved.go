@@ -18,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/regress"
-	"github.com/capsize-raft/capsize/internal/commands/repeat"
 	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/reports"
@@ -61,7 +60,7 @@ func runSavedTests(cmd *cobra.Command, names []string, flags regressFlags, statu
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "This runs %s in %s, and expects the bugs to be absent.\n",
 		words.Plural(len(tests), "saved test"), flags.corpus)
-	saved := repeat.Suite{Corpus: flags.corpus, Runs: flags.runs, Repeat: flags.repeat, Out: textOutput(cmd)}
+	saved := regress.Suite{Corpus: flags.corpus, Runs: flags.runs, Repeat: flags.repeat, Out: textOutput(cmd)}
 	saved.Checker = func(_ context.Context, plan harness.Plan, command ...string) (harness.Status, error) {
 		return runInChild(cmd, plan, flags.verbose, command...)
 	}

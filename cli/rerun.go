@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/repeat"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
@@ -98,7 +98,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 			"run does not show that the bug is gone\n", key)
 		return judgement, report, nil
 	}
-	wanted := repeat.VariantsOf(&r.plan, repeat.MaxTime)
+	wanted := regress.VariantsOf(&r.plan, regress.MaxTime)
 	if r.plan.Cluster != plans.Virtual {
 		fmt.Fprintln(r.cmd.ErrOrStderr(), "This run did not fail, but the timing of real processes differs in every run.")
 	}
@@ -123,7 +123,7 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	if failed, err := trial.LoadOutcome(r.failed); err == nil { // the files of a report have no verdict
 		failure = failed.Failure()
 	}
-	counted := repeat.TallyOf(search, failure)
+	counted := regress.TallyOf(search, failure)
 	verdict := counted.Verdict()
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "variants: %s%s\n", verdict.Reason, wanted.Shortfall(search))
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "help: if you have not fixed the bug, see %s\n", reports.Troubleshooting)

@@ -72,8 +72,8 @@ func kindOf(text []byte) string {
 
 func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 	validate, checkout, seen := validators(t), os.DirFS(".."), make(map[string]int)
-	const shared = "internal/systems/library/store.yaml"      // the second half of the file of each library
-	const partial = "internal/systems/dragonboat/groups.yaml" // replaces some keys of a file
+	const shared = "internal/systems/library/store.yaml"              // the second half of the file of each library
+	const partial = "internal/systems/library/dragonboat-groups.yaml" // replaces some keys of a file
 	withOwnFormats := []string{"ci/bench/planted", "ci/lint", "ci/truth"}
 	err := fs.WalkDir(checkout, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil {

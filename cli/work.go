@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/commands/serve"
 	"github.com/capsize-raft/capsize/internal/commands/suite"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/internal/search/shrink"
 	"github.com/capsize-raft/capsize/internal/virtual"
@@ -48,8 +48,8 @@ var (
 	serveListen = serve.Listen
 
 	limitSize       = nightly.LimitSize
-	cleanRuns       = cleanup.Runs
-	cleanTemporary  = cleanup.Temporary
+	cleanRuns       = deploy.CleanRuns
+	cleanTemporary  = deploy.CleanTemporary
 	cleanScratch    = virtual.CleanScratch
 	cleanLocal      = local.Clean
 	cleanDocker     = docker.Clean

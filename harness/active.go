@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/progress"
-	"github.com/capsize-raft/capsize/internal/deploy/trials"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -33,11 +33,11 @@ type run struct {
 	options      RunOptions
 	progress     *runProgress
 	interruption *probe.Interruption
-	release      func()             // unlocks the directory
-	code         statements.Profile // see [RunResult]
-	limits       trials.Limits      // that were known when the run began
-	failedStart  *trials.Failure    // nil unless the nodes did not start
-	inspection   *job.Inspection    // nil unless the run ends in a debugger
+	release      func()               // unlocks the directory
+	code         statements.Profile   // see [RunResult]
+	limits       deploy.StartLimits   // that were known when the run began
+	failedStart  *deploy.StartFailure // nil unless the nodes did not start
+	inspection   *job.Inspection      // nil unless the run ends in a debugger
 }
 
 // open creates the directory of a run, with an empty history. The caller must call release.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -42,7 +42,7 @@ func TestCleanRemovesOnlyTheDataOfKilledRuns(t *testing.T) {
 	defer release()
 	kept := localRun(t, runs, "kept", func(p *Plan) { p.KeepData = true })
 
-	removed, err := cleanup.Runs(t.Context(), runs, false)
+	removed, err := deploy.CleanRuns(t.Context(), runs, false)
 	slices.Sort(removed)
 	if want := []string{dead.Cluster(), nightly.Cluster()}; err != nil || !slices.Equal(removed, want) {
 		t.Errorf("removed %v, %v, want %v", removed, err, want)
@@ -55,7 +55,7 @@ func TestCleanRemovesOnlyTheDataOfKilledRuns(t *testing.T) {
 			t.Errorf("what was recorded: %v", err)
 		}
 	}
-	if removed, err := cleanup.Runs(t.Context(), filepath.Join(runs, "none"), false); err != nil || len(removed) > 0 {
+	if removed, err := deploy.CleanRuns(t.Context(), filepath.Join(runs, "none"), false); err != nil || len(removed) > 0 {
 		t.Errorf("without runs: %v, %v", removed, err)
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/foreign/export"
 	"github.com/capsize-raft/capsize/internal/foreign/historyfile"
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
@@ -212,7 +211,7 @@ func (o FileOptions) WriteOrders(ctx context.Context, path, to string) (err erro
 	if len(orderers) == 0 {
 		return InvalidValue("--orders", to, "a workload with a linearizability checker")
 	}
-	return export.Orders(ctx, orderers, run, to)
+	return historyfile.ExportOrders(ctx, orderers, run, to)
 }
 
 // evidence returns the checkers for a run directory or a history file, and their input.
@@ -239,4 +238,4 @@ func (o FileOptions) evidence(ctx context.Context, path string) ([]checkers.Chec
 // Export writes the history of a run to a new file: as Porcupine's events if its name ends in .json, otherwise
 // in Jepsen's format. If the name ends in a slash, it is a new directory with a file for each key: Jepsen's checkers
 // know keys only within a test, not in a file.
-func Export(dir Directory, to string) (err error) { return export.History(dir.History(), to) }
+func Export(dir Directory, to string) (err error) { return historyfile.Export(dir.History(), to) }

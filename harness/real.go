@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -131,7 +130,7 @@ func (o RunOptions) withDeployment(
 
 // withTemporaryRun calls use with a run in a temporary directory, and removes that afterwards.
 func (o RunOptions) withTemporaryRun(plan resolvedPlan, use func(*run) error) error {
-	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
+	dir, err := scratch.New(os.TempDir(), deploy.TemporaryRunPrefix)
 	if err != nil {
 		return fmt.Errorf("create a temporary run directory: %w", err)
 	}

@@ -8,16 +8,13 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
-	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/internal/systems/library"
 	"github.com/capsize-raft/capsize/internal/systems/nats"
 	"github.com/capsize-raft/capsize/internal/systems/rqlite"
 )
 
 func TestTheDefaultReleaseIsThatOfTheNodeAndOfTheShippedBugs(t *testing.T) {
-	for _, l := range []library.Library{dragonboat.Library, etcdraft.Library, hashicorp.Library} {
+	for _, l := range []library.Library{library.Dragonboat, library.EtcdRaft, library.Hashicorp} {
 		if required := workcopy.Required(filepath.Join("..", l.Node), l.Module); required != l.Release {
 			t.Errorf("the default of %s is %s, but its node requires %s", l.Name, l.Release, required)
 		}
@@ -32,7 +29,7 @@ func TestTheDefaultReleaseIsThatOfTheNodeAndOfTheShippedBugs(t *testing.T) {
 
 func TestASavedPlanNamesTheDefaultRelease(t *testing.T) {
 	for _, c := range []struct{ system, version, binary, want string }{
-		{system: "hashicorp-raft", want: hashicorp.Library.Release},
+		{system: "hashicorp-raft", want: library.Hashicorp.Release},
 		{system: "nats", want: nats.Release},
 		{system: "rqlite", want: rqlite.Release},
 		{system: "nats", version: "v2.12.9", want: "v2.12.9"},

@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/systems/raftnode"
@@ -121,7 +121,7 @@ func TestDoctorAndDeployUnlockAndRemoveTheirRun(t *testing.T) {
 		t.Skip("this system does not list open files")
 	}
 	for _, descriptor := range descriptors {
-		if target, _ := os.Readlink(filepath.Join("/proc/self/fd", descriptor.Name())); strings.Contains(target, cleanup.TemporaryRunPrefix) {
+		if target, _ := os.Readlink(filepath.Join("/proc/self/fd", descriptor.Name())); strings.Contains(target, deploy.TemporaryRunPrefix) {
 			t.Errorf("%s is still open", target)
 		}
 	}

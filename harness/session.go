@@ -5,8 +5,8 @@ import (
 	"os/exec"
 	"sync"
 
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
 	"github.com/capsize-raft/capsize/internal/systems/release"
 	"github.com/capsize-raft/capsize/internal/virtual"
 )
@@ -18,13 +18,13 @@ import (
 // The zero value is ready for use, and it is safe for concurrent use. The caller must call [Session.Close].
 type Session struct {
 	// agent and pinned are nil unless the session is that of a search.
-	agent  *sharedagent.Agent
+	agent  *deploy.SharedAgent
 	pinned *build.Pinned
 
 	simulators virtual.Builder
 	programs   release.Programs
 
-	// startRecords has a *trials.Record for each system.
+	// startRecords has a *deploy.StartRecord for each system.
 	startRecords sync.Map
 	// supervisedDescriptions has the [Description] of each supervised system as JSON.
 	supervisedDescriptions sync.Map
@@ -38,7 +38,7 @@ type Session struct {
 // NewSearchSession returns a session whose local nodes also share one agent, and whose hosts all get the files as the
 // first one has received them.
 func NewSearchSession() *Session {
-	return &Session{agent: new(sharedagent.Agent), pinned: new(build.Pinned)}
+	return &Session{agent: new(deploy.SharedAgent), pinned: new(build.Pinned)}
 }
 
 // NewDebugSession returns a session in which each simulator runs under the debugger Delve. It supports only one run at a

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/deploy/busy"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -50,7 +50,7 @@ func ratios(values []string) (ratios []float64) {
 // describeSpace adds to a description what a search can vary, as far as that is known without a run.
 func (p *resolvedPlan) describeSpace(d *Description) (err error) {
 	d.StrictNames = p.system.isReference
-	d.BusyTime = busy.Time
+	d.BusyTime = deploy.BusyTime
 	d.Judges = libraries.Judges
 	d.Registers = lists.Map(p.fitting(isOfRegisters), workloads.Workload.Name)
 	d.Space, err = p.space()

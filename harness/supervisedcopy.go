@@ -16,8 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/deploy"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
-	"github.com/capsize-raft/capsize/internal/deploy/unsupervised"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
@@ -82,7 +80,7 @@ func performSupervisedTask() error {
 		return err
 	}
 	// An agent needs no guardian here, because all its changes end with the supervisor.
-	session := &Session{agent: &sharedagent.Agent{PrefersThisProcess: !task.ServesFUSE}}
+	session := &Session{agent: &deploy.SharedAgent{PrefersThisProcess: !task.ServesFUSE}}
 	defer session.Close()
 	log.SetOutput(io.Discard) // the messages of that agent would be mixed with the result
 	secrets.UseFiles(task.SecretFiles)
@@ -118,7 +116,7 @@ func performSupervisedTask() error {
 func removeUnsupervised(survey schedule.Survey) {
 	for _, ofNode := range survey {
 		for i, ability := range ofNode {
-			if why, isLacking := unsupervised.Abilities[ability.Name]; isLacking && ability.Lack != faultspec.SystemLacks {
+			if why, isLacking := deploy.UnsupervisedAbilities[ability.Name]; isLacking && ability.Lack != faultspec.SystemLacks {
 				ofNode[i] = faultspec.Ability{Name: ability.Name, Why: why, Lack: faultspec.ClusterLacks}
 			}
 		}

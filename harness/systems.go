@@ -21,10 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/programs"
 	node "github.com/capsize-raft/capsize/internal/programs/raftnode"
 	"github.com/capsize-raft/capsize/internal/systems/command"
-	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
 	"github.com/capsize-raft/capsize/internal/systems/etcd"
-	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/internal/systems/library"
 	"github.com/capsize-raft/capsize/internal/systems/maelstrom"
 	"github.com/capsize-raft/capsize/internal/systems/nats"
@@ -89,9 +86,9 @@ var systemsByName = newRegistry("system", map[string]System{
 	},
 
 	// Raft libraries, each with a key-value store of Capsize.
-	"dragonboat":     librarySystem(dragonboat.Library, dragonboat.Simulated),
-	"etcd-raft":      librarySystem(etcdraft.Library, etcdraft.Simulated).withPreVote(),
-	"hashicorp-raft": librarySystem(hashicorp.Library, hashicorp.Simulated),
+	"dragonboat":     librarySystem(library.Dragonboat, library.SimulatedDragonboat),
+	"etcd-raft":      librarySystem(library.EtcdRaft, library.SimulatedEtcdRaft).withPreVote(),
+	"hashicorp-raft": librarySystem(library.Hashicorp, library.SimulatedHashicorp),
 
 	// Systems of the user.
 	plankey.SystemOfFile: {}, // see [systemOfFile]

@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/deploy"
-	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -23,11 +22,11 @@ import (
 // This file makes the further starts that tell a wrong setup from a wrong system.
 
 // startRecord returns what the starts of a plan's system have shown so far.
-func (s *Session) startRecord(p *resolvedPlan) *trials.Record {
+func (s *Session) startRecord(p *resolvedPlan) *deploy.StartRecord {
 	file, _ := filepath.Abs(p.SystemFile) // without a working directory the file cannot be read either
 	key := fmt.Sprintf("%q", []any{file, p.System, p.SystemVersion, p.NodeBinary, p.NodeArgs, p.NodeEnv, p.Cluster})
-	record, _ := s.startRecords.LoadOrStore(key, new(trials.Record))
-	return record.(*trials.Record)
+	record, _ := s.startRecords.LoadOrStore(key, new(deploy.StartRecord))
+	return record.(*deploy.StartRecord)
 }
 
 // errNewLimits ends a run that would start with what the trials have shown meanwhile.
@@ -58,8 +57,8 @@ func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed
 		r.Note("the cluster starts only if the nodes create the directory `data` themselves, so they do: add " +
 			"`creates-data: true` to the system file, which saves the attempts")
 	}
-	setup := trials.Setup{
-		CreatesData: r.limits.CreatesData, Abilities: lists.Filter(trials.Abilities(), complete.Needs),
+	setup := deploy.StartSetup{
+		CreatesData: r.limits.CreatesData, Abilities: lists.Filter(deploy.TriedAbilities(), complete.Needs),
 		ReadyLimit: r.plan.ReadyLimit,
 	}
 	switch {
@@ -67,7 +66,7 @@ func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed
 		r.options.Session.startRecord(r.plan).Started(setup)
 	case haveNodesFailed && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
-		r.failedStart = &trials.Failure{Setup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil}
+		r.failedStart = &deploy.StartFailure{StartSetup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil}
 	}
 }
 
@@ -83,7 +82,7 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 		return nil
 	}
 	record := r.options.Session.startRecord(r.plan)
-	record.Explain(*r.failedStart, r.limits, func(setup trials.Setup) (trials.Result, bool) {
+	record.Explain(*r.failedStart, r.limits, func(setup deploy.StartSetup) (deploy.TrialResult, bool) {
 		r.progress.Say("the first start has failed; to find the cause, the cluster is started %s", setup)
 		return r.try(ctx, setup)
 	})
@@ -95,7 +94,7 @@ func (r *run) explainFailedStart(ctx context.Context) error {
 
 // try starts the cluster of the run in another way, and removes it. Its directory is beside that of the run, because
 // the owners and the file system there may be what matters.
-func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result, ok bool) {
+func (r *run) try(ctx context.Context, setup deploy.StartSetup) (result deploy.TrialResult, ok bool) {
 	plan := *r.plan
 	plan.ReadyLimit = setup.ReadyLimit
 	options := RunOptions{Session: r.options.Session, Installed: true, OmitReports: true, OmitFailovers: true}
@@ -110,7 +109,7 @@ func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result
 	prepared := nemesis.Schedule{Prepared: setup.Abilities}
 	if isSupervised(&plan.Plan) {
 		took, err := trial.startSupervised(ctx, prepared)
-		return trials.Result{Took: took, Err: err}, err == nil || isFailedStart(ctx, err)
+		return deploy.TrialResult{Took: took, Err: err}, err == nil || isFailedStart(ctx, err)
 	}
 	d, err := trial.newDeployment()
 	if err != nil {
@@ -122,7 +121,7 @@ func (r *run) try(ctx context.Context, setup trials.Setup) (result trials.Result
 	}
 	began := time.Now()
 	err = d.Start(ctx, prepared)
-	return trials.Result{Took: time.Since(began), Err: err}, err == nil || isFailedStart(ctx, err)
+	return deploy.TrialResult{Took: time.Since(began), Err: err}, err == nil || isFailedStart(ctx, err)
 }
 
 // discard removes the directory of a run that nobody will read.

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/reports/leadcount"
+	"github.com/capsize-raft/capsize/internal/reports/live"
 	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
 
@@ -33,7 +33,7 @@ func staysOf(
 ) []stay {
 	var stays []stay
 	last := make(map[string]int)
-	var led leadcount.Nodes
+	var led live.LeadCounts
 	for i := range events {
 		e := &events[i]
 		if e.Status == nil {

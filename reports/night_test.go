@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/results/trends"
 )
 
 // ran is a test of a night with a run of that verdict.
@@ -38,7 +37,7 @@ func aNight() *results.Night {
 		Machine: "AMD EPYC 9B14, 8 processors, 31 GiB", Capsize: "78f329a0c1d2", Status: 1,
 		Compared: "Throughput and recovery of 41 pairs of system and workload were compared with 12 nights that ran as this one did.",
 		Removed:  []string{"trimmed raftnode-queue-none/20261201T010203Z: its reports stay (18.3 MiB less)"},
-		Worse:    []results.Worse{{What: "operations a second", Change: trends.Change{System: "etcd", Series: "register", Ratio: 0.52, Confidence: 0.9991, Nights: 12, Runs: 9}}},
+		Worse:    []results.Worse{{What: "operations a second", TrendChange: results.TrendChange{System: "etcd", Series: "register", Ratio: 0.52, Confidence: 0.9991, Nights: 12, Runs: 9}}},
 	}
 	valid := []results.Outcome{results.Valid, results.Valid, results.Valid, results.Valid}
 	for _, system := range []string{"raftnode", "etcd", "etcd-v3.5.2", "nats"} {

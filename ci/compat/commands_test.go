@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/programs/agent"
-	"github.com/capsize-raft/capsize/internal/programs/bridge"
 	"github.com/capsize-raft/capsize/internal/programs/raftnode"
+	"github.com/capsize-raft/capsize/internal/systems/maelstrom/bridge"
 )
 
 // programVariable makes the test binary run one of the programs of cmd, so that the tests need not build them.

@@ -25,7 +25,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/commands/nightly"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/raftnode/server"
 )
@@ -158,11 +158,11 @@ func TestAnOldPlanKeepsItsValues(t *testing.T) {
 		must(t, err)
 		must(t, harness.SavePlan(&plan, saved))
 		want := read(t, path)
-		if plan.System == hashicorp.Library.Name && strings.HasPrefix(want, "# The resolved configuration of a run.") {
+		if plan.System == library.Hashicorp.Name && strings.HasPrefix(want, "# The resolved configuration of a run.") {
 			want = withRelease(want, "v1.7.3") // It was the default when the run was made.
 		}
-		if plan.System == hashicorp.Library.Name {
-			keeps(t, withRelease(want, hashicorp.Library.Release), read(t, saved))
+		if plan.System == library.Hashicorp.Name {
+			keeps(t, withRelease(want, library.Hashicorp.Release), read(t, saved))
 		} else {
 			keeps(t, want, read(t, saved))
 		}

@@ -10,8 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
@@ -28,7 +26,7 @@ type libraryChange struct {
 
 // A call through a variable of the package does the same as before, but no hook can follow it there.
 var libraryChanges = []libraryChange{
-	{name: "stores in a sub-struct, and a reworded log line", library: hashicorp.Library, rewrites: []string{
+	{name: "stores in a sub-struct, and a reworded log line", library: library.Hashicorp, rewrites: []string{
 		`\n\t(logs LogStore|stable StableStore)\n`, "\n",
 		`\n\tsnapshots SnapshotStore\n`, "\n\tdisk stores\n",
 		`\ntype Raft struct`, "\ntype stores struct { entries LogStore; stable StableStore; snapshots SnapshotStore }$0",
@@ -38,7 +36,7 @@ var libraryChanges = []libraryChange{
 		`\br\.(stable|snapshots)\b`, "r.disk.$1",
 		`"election won"`, `"won the election"`,
 	}},
-	{name: "indexes in a sub-struct", library: etcdraft.Library, rewrites: []string{
+	{name: "indexes in a sub-struct", library: library.EtcdRaft, rewrites: []string{
 		`\n\t(applying|applied) uint64\n`, "\n",
 		`\n\tcommitted uint64\n`, "\n\tindexes struct{ committed, applying, applied uint64 }\n",
 		`\t\t(committed|applying|applied): +firstIndex - 1,\n`, "",
@@ -46,15 +44,15 @@ var libraryChanges = []libraryChange{
 		"$0 indexes: struct{ committed, applying, applied uint64 }{firstIndex - 1, firstIndex - 1, firstIndex - 1},\n",
 		`\b(l|raftLog|raftlog)\.(committed|applying|applied)\b`, "$1.indexes.$2",
 	}},
-	{name: "hidden votes", library: hashicorp.Library, lost: "the invariants of votes", status: 2, rewrites: []string{
+	{name: "hidden votes", library: library.Hashicorp, lost: "the invariants of votes", status: 2, rewrites: []string{
 		`(?s)(func \(r \*Raft\) requestVote\(.*?)rpc\.Respond\(`, "var respond = (*RPC).Respond\n${1}respond(&rpc, ",
 	}},
-	{name: "hidden commits", library: hashicorp.Library, lost: "the invariants of commits", status: 2, rewrites: []string{
+	{name: "hidden commits", library: library.Hashicorp, lost: "the invariants of commits", status: 2, rewrites: []string{
 		`r\.setCommitIndex\(commitIndex\)`, "commit(&r.raftState, commitIndex)",
 		`\ntype Raft struct`, "\nvar commit = (*raftState).setCommitIndex$0",
 	}},
 	{
-		name: "hidden entries", library: hashicorp.Library, status: 2,
+		name: "hidden entries", library: library.Hashicorp, status: 2,
 		lost: "leader's view of followers (I18), membership (I15), snapshots (I14), state machine safety (I11), the " +
 			"invariants of commits and the invariants of logs",
 		rewrites: []string{
@@ -63,7 +61,7 @@ var libraryChanges = []libraryChange{
 		},
 	},
 	{
-		name: "an unsaved vote for itself", library: hashicorp.Library, lost: "hashicorp-raft-late-snapshot", status: 1,
+		name: "an unsaved vote for itself", library: library.Hashicorp, lost: "hashicorp-raft-late-snapshot", status: 1,
 		rewrites: []string{`(?s)if err := r\.persistVote\(req\.Term, req\.Addr\); err != nil \{.*?\}\n`, ""},
 	},
 }

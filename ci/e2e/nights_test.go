@@ -20,7 +20,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 // A plantedEdit replaces a text in a file of docs/examples/unchanged.
@@ -122,10 +122,10 @@ func TestACommitThatKeepsTheClusterFromStartingIsAFailure(t *testing.T) {
 
 func TestAFailureIsNotGoneInANightThatHasLostItsHook(t *testing.T) {
 	testenv.Nightly(t)
-	init := newChecker(t, "init", "--system", hashicorp.Library.Name, "--system-version", ".", "--ci", "gitlab",
+	init := newChecker(t, "init", "--system", library.Hashicorp.Name, "--system-version", ".", "--ci", "gitlab",
 		"--repository", "https://example.org/capsize")
-	release := shipped.Release(hashicorp.Library.Name)
-	if err := libraryedit.CopyRelease(t.Context(), init.Dir, hashicorp.Library.Module, release); err != nil {
+	release := shipped.Release(library.Hashicorp.Name)
+	if err := libraryedit.CopyRelease(t.Context(), init.Dir, library.Hashicorp.Module, release); err != nil {
 		t.Fatal(err)
 	}
 	r := initNightlyRepository(t, init, "'*-virtual'")

@@ -7,15 +7,12 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
-	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 func TestALibraryWhoseCodeIsRenamedIsValidAndLosesNoCheck(t *testing.T) {
 	testenv.Nightly(t)
-	for _, l := range []library.Library{hashicorp.Library, etcdraft.Library, dragonboat.Library} {
+	for _, l := range []library.Library{library.Hashicorp, library.EtcdRaft, library.Dragonboat} {
 		t.Run(l.Name, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := libraryedit.CopyRelease(t.Context(), dir, l.Module, shipped.Release(l.Name)); err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 // countFailures runs a test of a working copy of etcd-raft with several seeds, and returns how many of them fail.
@@ -35,7 +35,7 @@ func countFailures(t *testing.T, workingCopy string, flags ...string) (failures 
 func etcdRaftWith(t *testing.T, pattern, replacement string) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := libraryedit.CopyRelease(t.Context(), dir, etcdraft.Library.Module, shipped.Release("etcd-raft")); err != nil {
+	if err := libraryedit.CopyRelease(t.Context(), dir, library.EtcdRaft.Module, shipped.Release("etcd-raft")); err != nil {
 		t.Fatal(err)
 	}
 	rewriteFiles(t, dir, []string{pattern, replacement})

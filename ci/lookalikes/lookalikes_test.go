@@ -16,9 +16,6 @@ import (
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
-	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
-	"github.com/capsize-raft/capsize/internal/systems/etcdraft"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
 	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
@@ -44,7 +41,7 @@ func TestANewBugThatLooksLikeAnOpenOneIsInvalid(t *testing.T) {
 	if err := yaml.Unmarshal(text, &edits); err != nil {
 		t.Fatal(err)
 	}
-	for _, l := range []library.Library{hashicorp.Library, etcdraft.Library, dragonboat.Library} {
+	for _, l := range []library.Library{library.Hashicorp, library.EtcdRaft, library.Dragonboat} {
 		for _, cause := range shipped.Of(l.Name).Causes() {
 			bug, has := edits[cause]
 			if !has {
@@ -71,7 +68,7 @@ func TestSixSearchesOfTheUnchangedLibraryAreValid(t *testing.T) {
 	if *checker == "" {
 		t.Skip("very slow: the nightly job runs it with -checker")
 	}
-	name := hashicorp.Library.Name
+	name := library.Hashicorp.Name
 	for range 6 {
 		search(t, 0, "--system", name, "--system-version", shipped.Release(name))
 	}

@@ -18,8 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/deploy/sharedagent"
-	"github.com/capsize-raft/capsize/internal/deploy/trials"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
@@ -44,7 +42,7 @@ type Plan struct {
 	MakeSystem  build.MakeSystem
 	MakeRelease func(release string) build.MakeSystem
 	// Agent and Pinned are shared with the other tests of a search, and are nil outside of one.
-	Agent  *sharedagent.Agent
+	Agent  *SharedAgent
 	Pinned *build.Pinned
 	Spec   *command.Spec // the system file; nil for any other system
 	Module string        // the Go module under test; empty: that of the program
@@ -60,7 +58,7 @@ type Plan struct {
 	// Feed, if not nil, has further steps, which follow those of the schedule and need no other preparation.
 	Feed *schedule.Feed
 	// Limits are what earlier starts have shown that the nodes do not tolerate.
-	Limits trials.Limits
+	Limits StartLimits
 }
 
 // Deployment is a system on a cluster, with an agent on every host.

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
 )
 
@@ -52,7 +51,7 @@ func newNodeCheck(d *Deployment) *nodeCheck {
 		n.traces = traces.NewOrderedLiveTraces(d.clock.steady)
 	}
 	var err error
-	n.links, err = scratch.New(os.TempDir(), cleanup.TracesPrefix)
+	n.links, err = scratch.New(os.TempDir(), tracesPrefix)
 	n.giveUpTraces(context.Background(), err)
 	return n
 }

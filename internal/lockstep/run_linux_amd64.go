@@ -21,7 +21,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/lockstep/isolate"
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/lockstep/supervisor"
 )
@@ -55,7 +54,7 @@ func Run(ctx context.Context, j job.Job) (job.Result, error) {
 	var stderr bytes.Buffer
 	command := exec.CommandContext(ctx, "/proc/self/exe", self.Argument(programName), strconv.Itoa(processor))
 	command.ExtraFiles = []*os.File{theirs}
-	command.SysProcAttr = isolate.Attributes()
+	command.SysProcAttr = isolatedAttributes()
 	command.Stderr = &stderr
 	command.Cancel = func() error { return command.Process.Signal(unix.SIGTERM) }
 	command.WaitDelay = interruptTimeout
@@ -149,7 +148,7 @@ func serve(processor string) (status int) {
 		_ = unix.SchedSetaffinity(0, &only) // it only saves time
 	}
 	var result job.Result
-	if err := isolate.Prepare(&j); err != nil {
+	if err := isolate(&j); err != nil {
 		result.Unavailable = "it cannot set up its namespaces: " + err.Error()
 		result.LacksNamespaces = true
 	} else {

@@ -8,9 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/programs/agent"
-	"github.com/capsize-raft/capsize/internal/programs/bridge"
-	"github.com/capsize-raft/capsize/internal/programs/namespace"
 	"github.com/capsize-raft/capsize/internal/programs/raftnode"
+	"github.com/capsize-raft/capsize/internal/systems/maelstrom/bridge"
 )
 
 // The names of the programs.
@@ -22,7 +21,7 @@ const (
 
 // byName are the programs, each of which returns its exit status.
 var byName = map[string]func(args []string) int{
-	Agent: agent.Main, Raftnode: raftnode.Main, Bridge: bridge.Main, namespace.Name: namespace.Main,
+	Agent: agent.Main, Raftnode: raftnode.Main, Bridge: bridge.Main, Namespace: namespaceMain,
 }
 
 // Has reports whether the checker contains the program with a name.

@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/results/trends"
 )
 
 // Night is a nightly run: nightly.json, the input of its page and its other reports.
@@ -64,7 +63,7 @@ type Made struct {
 // Worse is a performance regression relative to earlier nightly runs.
 type Worse struct {
 	What string `json:"what"` // "operations per second"
-	trends.Change
+	TrendChange
 }
 
 // Expected is the expected verdict of a test.

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/self"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -77,7 +77,7 @@ func (f adapterFunction) write(dir string) (importPath string, err error) {
 			return "", err
 		}
 	}
-	return copies.Prefix + addName, nil
+	return protocol.CopyPrefix + addName, nil
 }
 
 // modules returns the directories that the workspace of a build needs for the adapter. The module of a user's adapter

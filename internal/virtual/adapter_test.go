@@ -7,8 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/systems/dragonboat"
 	"github.com/capsize-raft/capsize/internal/systems/etcd"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 	"github.com/capsize-raft/capsize/internal/systems/nats"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/systems"
@@ -24,7 +24,7 @@ func TestOnlyAnExportedFunctionCanBeLinked(t *testing.T) {
 		t.Errorf("%v, %v", name, err)
 	}
 	closure := func(s systems.Setup) (systems.System, systems.Groups, error) { return etcd.Simulated(s) }
-	for _, simulated := range []systems.Simulated{unexported, closure, dragonboat.Library.Simulated} {
+	for _, simulated := range []systems.Simulated{unexported, closure, library.Dragonboat.Simulated} {
 		if name, err := nameOf(simulated); err == nil {
 			t.Errorf("%v was accepted", name)
 		}
@@ -39,7 +39,7 @@ func TestABuiltInSystemKeepsItsAbilitiesAndNeedsNoProgramFile(t *testing.T) {
 	}{
 		"etcd":        {etcd.Simulated, 0, nil},
 		"nats-server": {nats.Simulated, 4, []string{"nats.conf"}}, // with the meta group
-		"node":        {dragonboat.Simulated, 3, nil},
+		"node":        {library.SimulatedDragonboat, 3, nil},
 	} {
 		s, err := protocol.NewSystem(c.simulated, systems.Setup{Groups: 3}, []string{"n1", "n2", "n3"})
 		if err != nil {

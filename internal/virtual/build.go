@@ -28,9 +28,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/openbugs"
 	"github.com/capsize-raft/capsize/internal/instrument/overlay"
 	"github.com/capsize-raft/capsize/internal/systems/command"
-	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -116,7 +115,7 @@ func (b *Builder) Build(ctx context.Context, input Input, progress io.Writer) (*
 	}
 	defer func() { _ = work.Remove() }() // the next build removes what remains
 	p := &Program{delve: b.Delve}
-	if err := p.build(ctx, parts, buildcache.Cache(cache), work.Path, cmp.Or(progress, io.Discard)); err != nil {
+	if err := p.build(ctx, parts, buildCache(cache), work.Path, cmp.Or(progress, io.Discard)); err != nil {
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	b.programs[input.Name] = p
@@ -215,7 +214,7 @@ func buildTags(argv []string) string {
 }
 
 // build compiles the simulator, unless the cache has that of the same source and the same checker.
-func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, work string, progress io.Writer) error {
+func (p *Program) build(ctx context.Context, all parts, cache buildCache, work string, progress io.Writer) error {
 	node := all.mains[len(all.mains)-1]
 	hooks, err := overlay.Generate(ctx, node.dir)
 	if err != nil {
@@ -231,7 +230,7 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	if err != nil {
 		return fmt.Errorf("identify the source: %w", err)
 	}
-	key := buildcache.Key{Target: fmt.Sprintf("%#v %q", all, p.delve), Version: stamp}
+	key := cacheKey{Target: fmt.Sprintf("%#v %q", all, p.delve), Version: stamp}
 	if entry, err := cache.Get(key); err == nil {
 		return p.use(entry)
 	}
@@ -255,7 +254,7 @@ func (p *Program) build(ctx context.Context, all parts, cache buildcache.Cache, 
 	}
 	losses, err := compileHooked(ctx, work, sources[len(sources)-1], func() error { return hooks.Go(ctx, command) })
 	if err != nil {
-		return errors.New(strings.ReplaceAll(err.Error(), copies.Prefix, ""))
+		return errors.New(strings.ReplaceAll(err.Error(), protocol.CopyPrefix, ""))
 	}
 	if all.traced {
 		losses = lists.Filter(losses, func(l edit.Loss) bool { return slices.Contains(openbugs.Causes(), l.Check) })
@@ -283,7 +282,7 @@ const (
 )
 
 // use makes the simulator in an entry of the cache that of the program.
-func (p *Program) use(entry *buildcache.Entry) error {
+func (p *Program) use(entry *cacheEntry) error {
 	p.entry = entry
 	p.path = filepath.Join(entry.Dir, simulatorFile)
 	var losses []edit.Loss
@@ -400,7 +399,7 @@ func (all parts) writeWorkspace(ctx context.Context, dir, toolchain string) erro
 		modules = append(modules, more...)
 	}
 	language := "go " + strings.TrimPrefix(toolchain, "go") + "\n"
-	module := "module " + strings.TrimSuffix(copies.Prefix, "/") + "\n\n" + language
+	module := "module " + strings.TrimSuffix(protocol.CopyPrefix, "/") + "\n\n" + language
 	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(module), 0o644); err != nil {
 		return err
 	}

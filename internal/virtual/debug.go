@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/gobuild"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/internal/virtual/rewrite"
 )
@@ -19,11 +18,11 @@ import (
 // buildArgs returns the first arguments of the go command, which differ for Delve. Optimizations do not change a
 // history, since the turns of goroutines depend on their calls, and not on time.
 func (p *Program) buildArgs(linker []string) []string {
-	ldflags := strings.Join(append([]string{"-X", "runtime.capsizeCopies=" + copies.Prefix}, linker...), " ")
+	ldflags := strings.Join(append([]string{"-X", "runtime.capsizeCopies=" + protocol.CopyPrefix}, linker...), " ")
 	if p.delve == "" {
 		return gobuild.Args(gobuild.Strip + " " + ldflags)
 	}
-	return []string{"build", gobuild.TrimPath, "-ldflags=" + ldflags, "-gcflags=" + copies.Prefix + "...=-N -l"}
+	return []string{"build", gobuild.TrimPath, "-ldflags=" + ldflags, "-gcflags=" + protocol.CopyPrefix + "...=-N -l"}
 }
 
 // delveCommands adds the command node to Delve. It is in Starlark, where a parameter named args gets the text.

@@ -34,8 +34,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/internal/virtual/buildcache"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
@@ -51,8 +49,8 @@ type Program struct {
 	Release string
 
 	path  string
-	entry *buildcache.Entry // keeps that file in the cache
-	delve string            // the program under which it runs, if any
+	entry *cacheEntry // keeps that file in the cache
+	delve string      // the program under which it runs, if any
 	mu    sync.Mutex
 	idle  []*simulator // each exits when this process does, because no more jobs can follow
 	reuse reuse
@@ -215,5 +213,5 @@ func (c *crashOutput) Write(p []byte) (int, error) {
 }
 
 func (c *crashOutput) String() string {
-	return strings.ReplaceAll(strings.TrimSpace(string(c.text)), copies.Prefix, "")
+	return strings.ReplaceAll(strings.TrimSpace(string(c.text)), protocol.CopyPrefix, "")
 }

@@ -25,7 +25,6 @@ import (
 
 	"github.com/capsize-raft/capsize/raftnode/disk"
 	"github.com/capsize-raft/capsize/raftnode/files"
-	"github.com/capsize-raft/capsize/raftnode/persist"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 	"github.com/capsize-raft/capsize/raftnode/trace"
@@ -136,7 +135,7 @@ func (s *Server) open(ctx context.Context) error {
 		return err
 	}
 	s.members = newAddressBook(s.config, known)
-	s.disk, s.groups, err = persist.OpenGroups(disk.Options{
+	s.disk, s.groups, err = OpenGroups(disk.Options{
 		FS: s.config.FS, Dir: s.config.DataDir, Cluster: s.config.Cluster, Node: s.id, Groups: s.config.Groups,
 		SegmentBytes: s.config.segmentBytes(), AllocateBytes: min(s.config.segmentBytes(), 256<<10),
 	}, replica.Config{

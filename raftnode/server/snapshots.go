@@ -8,7 +8,6 @@ import (
 	"io"
 
 	"github.com/capsize-raft/capsize/raftnode/disk"
-	"github.com/capsize-raft/capsize/raftnode/persist"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
@@ -18,7 +17,7 @@ import (
 func (s *Server) saveSnapshot(group int, taken *replica.Snapshot) {
 	s.background.Go(func() {
 		s.saving <- struct{}{}
-		err := persist.SaveSnapshot(s.disk.Group(group), taken)
+		err := SaveSnapshot(s.disk.Group(group), taken)
 		<-s.saving
 		s.metrics.snapshot("taken", err)
 		s.writer.Do(func(d *disk.Disk) error {
@@ -80,7 +79,7 @@ func (s *Server) receiveSnapshot(from uint64, payload []byte, content io.Reader)
 		return errBusy
 	}
 	defer s.receiving.Unlock()
-	store, err := persist.ReceiveSnapshot(s.disk.Group(group), m.Snapshot, content)
+	store, err := ReceiveSnapshot(s.disk.Group(group), m.Snapshot, content)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/raftnode/disk"
-	"github.com/capsize-raft/capsize/raftnode/persist"
 	"github.com/capsize-raft/capsize/raftnode/replica"
 )
 
@@ -24,7 +23,7 @@ type writer struct {
 
 	mu     sync.Mutex
 	more   sync.Cond
-	queue  []persist.Job
+	queue  []Job
 	busy   bool // Run is using the disk
 	closed bool
 	err    error
@@ -54,7 +53,7 @@ func (w *writer) Add(writes []replica.Write) {
 		writes = writes[1:]
 	}
 	for _, write := range writes {
-		w.queue = append(w.queue, persist.Job{Write: write})
+		w.queue = append(w.queue, Job{Write: write})
 	}
 	if len(writes) > 0 {
 		w.more.Signal()
@@ -65,7 +64,7 @@ func (w *writer) Add(writes []replica.Write) {
 func (w *writer) Do(do func(*disk.Disk) error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.queue = append(w.queue, persist.Job{Do: do})
+	w.queue = append(w.queue, Job{Do: do})
 	w.more.Signal()
 }
 
@@ -117,8 +116,8 @@ func (w *writer) Run() {
 	}
 }
 
-func (w *writer) commit(group []persist.Job) error {
-	sync, installed, err := persist.Append(w.disk, group)
+func (w *writer) commit(group []Job) error {
+	sync, installed, err := Append(w.disk, group)
 	if err != nil || !sync {
 		return err
 	}

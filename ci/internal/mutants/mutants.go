@@ -20,7 +20,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/commands/corpus"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
@@ -98,7 +98,7 @@ func (m *Mutant) Expected() bool { return len(m.CaughtBy) > 0 }
 
 // Load reads the mutants of a directory, or only those with the given names.
 func Load(dir string, names []string) ([]Mutant, error) {
-	return corpus.Load("the directory of mutants", dir, ".patch", names, read)
+	return regress.LoadCorpus("the directory of mutants", dir, ".patch", names, read)
 }
 
 func read(path string) (Mutant, error) {

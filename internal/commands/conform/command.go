@@ -21,7 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 	"github.com/capsize-raft/capsize/internal/commands/conform/conventions"
-	"github.com/capsize-raft/capsize/internal/deploy/cleanup"
+	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/judge/ownchecks"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/launch"
@@ -108,7 +108,7 @@ func (t *tester) testOnCluster(ctx context.Context, d harness.Deployed) (finding
 
 // testInRuns tests the guarantees that need runs of their own. Only the run of a broken script is kept.
 func (t *tester) testInRuns(ctx context.Context, earlier []Finding) error {
-	dir, err := scratch.New(os.TempDir(), cleanup.TemporaryRunPrefix)
+	dir, err := scratch.New(os.TempDir(), deploy.TemporaryRunPrefix)
 	if err != nil {
 		return fmt.Errorf("create a temporary run directory: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/commands/repeat"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
@@ -162,7 +162,7 @@ func (k *tracker) examine(ctx context.Context, end time.Time, withRare bool) {
 			k.explain(ctx, f, min(time.Until(end)/share, maxShrink))
 		}
 	}
-	if time.Until(end) > share*repeat.MinTime {
+	if time.Until(end) > share*regress.MinTime {
 		k.retrySuspects(ctx, shareOf(end, share))
 	}
 	k.writeTickets()

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
-	"github.com/capsize-raft/capsize/internal/results/trends"
 )
 
 const (
@@ -163,12 +162,12 @@ func before(nights []storedNight, name string) []results.Outcome {
 // measured has the measurements that are compared.
 var measured = []struct {
 	what   string
-	better trends.Better
+	better results.Better
 	of     func(*rundir.Digest) float64
 }{
-	{"operations per second", trends.More, func(d *rundir.Digest) float64 { return d.PerSec }},
+	{"operations per second", results.More, func(d *rundir.Digest) float64 { return d.PerSec }},
 	{
-		"time to recover from a lost leader", trends.Less, func(d *rundir.Digest) float64 {
+		"time to recover from a lost leader", results.Less, func(d *rundir.Digest) float64 {
 			return d.LeaderLoss.Median.Seconds()
 		},
 	},
@@ -200,11 +199,11 @@ func compare(r *results.Night, nights []storedNight) {
 		if len(alike) == 0 {
 			break
 		}
-		earlier := lists.Map(alike, func(night storedNight) []trends.Sample { return samples(night.Night, m.of) })
+		earlier := lists.Map(alike, func(night storedNight) []results.TrendSample { return samples(night.Night, m.of) })
 		last := len(earlier) - 1
-		worse, of := trends.Lately(m.better, samples(r, m.of), earlier[last], earlier[:last])
+		worse, of := results.Lately(m.better, samples(r, m.of), earlier[last], earlier[:last])
 		for _, change := range worse {
-			r.Worse = append(r.Worse, results.Worse{What: m.what, Change: change})
+			r.Worse = append(r.Worse, results.Worse{What: m.what, TrendChange: change})
 		}
 		judged = max(judged, of)
 	}
@@ -213,16 +212,16 @@ func compare(r *results.Night, nights []storedNight) {
 	if judged == 0 {
 		r.Compared = fmt.Sprintf("Throughput and recovery were not compared. That requires %d earlier nightly runs on the "+
 			"same machine with the same parallelism (found: %d), each with %d valid runs of a system and a workload.",
-			trends.FewestNights+1, len(alike), trends.FewestRuns)
+			results.FewestNights+1, len(alike), results.FewestRuns)
 	}
 }
 
 // samples returns the measurements of valid runs. Others may have ended early.
-func samples(n *results.Night, of func(*rundir.Digest) float64) []trends.Sample {
-	var list []trends.Sample
+func samples(n *results.Night, of func(*rundir.Digest) float64) []results.TrendSample {
+	var list []results.TrendSample
 	for i := range n.Tests {
 		if t := &n.Tests[i]; t.Outcome == results.Valid && t.Run != nil {
-			list = append(list, trends.Sample{System: t.System, Series: t.Workload, Test: t.Name, Value: of(&t.Run.Digest)})
+			list = append(list, results.TrendSample{System: t.System, Series: t.Workload, Test: t.Name, Value: of(&t.Run.Digest)})
 		}
 	}
 	return list

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
-	"github.com/capsize-raft/capsize/internal/commands/repeat"
+	"github.com/capsize-raft/capsize/internal/commands/regress"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
@@ -107,7 +107,7 @@ func (k *tracker) searchTest(ctx context.Context, test results.SavedTest, o sear
 // runVariants runs up to count variants of a failure's test, with seeds that no earlier night has used for it. A count
 // of 0 runs the unchanged test instead. What they show is added to r.
 func (k *tracker) runVariants(ctx context.Context, f *results.NightFailure, count int, end time.Time, r *repetition) {
-	order := searchOrder{budget: max(time.Until(end), repeat.MinTime), variants: max(count, 1)}
+	order := searchOrder{budget: max(time.Until(end), regress.MinTime), variants: max(count, 1)}
 	if count > 0 {
 		order.shard = Shard{f.Test.Series%variantSeries + 1, variantSeries}
 		f.Test.Series++
@@ -146,7 +146,7 @@ func (k *tracker) runVariants(ctx context.Context, f *results.NightFailure, coun
 	for _, suspect := range found.Suspects {
 		k.noteSuspect(suspect)
 	}
-	passes, doubt := repeat.Passes(found, wanted(f))
+	passes, doubt := regress.Passes(found, wanted(f))
 	r.Passed += passes
 	r.doubt = cmp.Or(r.doubt, doubt)
 }

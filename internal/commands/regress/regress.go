@@ -22,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/commands/corpus"
 )
 
 // Case is a known bug.
@@ -56,7 +55,7 @@ func (c *Control) String() string {
 
 // Load reads the cases of a directory, or only those with the given names.
 func Load(dir string, names []string) ([]Case, error) {
-	return corpus.Load("known-bugs", dir, ".yaml", names, read)
+	return LoadCorpus("known-bugs", dir, ".yaml", names, read)
 }
 
 func read(path string) (Case, error) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/systems/hashicorp"
+	"github.com/capsize-raft/capsize/internal/systems/library"
 )
 
 func TestAKnownBugWithoutAReleaseKeepsTheFormerDefault(t *testing.T) {
@@ -23,7 +23,7 @@ func TestASavedTestKeepsTheReleaseOfItsRun(t *testing.T) {
 	corpus := filepath.Join(newCheckout(t, storeFile), "capsize-regress")
 	run := harness.Directory(t.TempDir())
 	plan := harness.DefaultPlan()
-	plan.System = hashicorp.Library.Name
+	plan.System = library.Hashicorp.Name
 	plan.Nemesis = []string{"none"}
 	failed := &rundir.Judgement{Status: harness.StatusInvalid, Verdict: harness.StatusInvalid.String()}
 	must(t, harness.SavePlan(&plan, run.Plan()), rundir.Facts{}.Save(run), rundir.SaveJudgement(run, failed))
@@ -34,7 +34,7 @@ func TestASavedTestKeepsTheReleaseOfItsRun(t *testing.T) {
 
 	tests, err := LoadSaved(corpus, []string{"former", "present"})
 	must(t, err)
-	for i, want := range []string{"v1.7.3", hashicorp.Library.Release} {
+	for i, want := range []string{"v1.7.3", library.Hashicorp.Release} {
 		if got := tests[i].Plan.SystemVersion; got != want {
 			t.Errorf("the test %s has the release %q, want %q", tests[i].Name, got, want)
 		}

@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 )
 
@@ -49,7 +48,7 @@ func (c *converter) balances(v *edn.Value) (histories.Value, error) {
 		for int64(len(list)) <= account {
 			list = append(list, 0)
 		}
-		list[account] = forms.Integer(&v.Items[i+1])
+		list[account] = edn.IntegerIn(&v.Items[i+1])
 	}
 	return histories.Ints(list...), nil
 }

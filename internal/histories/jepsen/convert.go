@@ -7,7 +7,6 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/intmap"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -34,8 +33,8 @@ type converter struct {
 	retired   map[int]bool            // processes, as in the file, with an indeterminate operation
 	fresh     int
 	accounts  map[string]int64
-	keys      forms.Keys
-	microKeys forms.Keys // within transactions
+	keys      edn.Keys
+	microKeys edn.Keys // within transactions
 	memory    valueMemory
 	order     orderWatch
 	uninvoked bool // the history has only completions
@@ -110,7 +109,7 @@ func (c *converter) add(o *op) error {
 		c.watchSets(o, e)
 		c.lacksTimes = c.lacksTimes || !o.timed && o.Type != histories.Info && !c.uninvoked
 		if o.subtracts {
-			forms.Negate(e)
+			edn.Negate(e)
 		}
 	}
 	c.count, c.last = c.count+1, e.Time
@@ -175,7 +174,7 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	// The value may repeat the argument, be the reason, or be anything.
 	repeatsArgument := err == nil && e.F == begun.f && e.Key == begun.key && e.Value.Equal(begun.value)
 	if e.Error == "" && !repeatsArgument {
-		e.Error = forms.Text(&o.value)
+		e.Error = edn.TextOf(&o.value)
 	}
 	e.F, e.Key, e.Value, e.Revision = begun.f, begun.key, begun.value, 0
 	e.Refused = o.mismatch
@@ -335,7 +334,7 @@ func (c *converter) argument(o *op, e *histories.Event, value *edn.Value, begun 
 		if id.Kind == edn.Nil {
 			id = &value.Items[1]
 		}
-		e.F, e.Value = "cas", histories.Ints(histories.Word("nil"), forms.Integer(id))
+		e.F, e.Value = "cas", histories.Ints(histories.Word("nil"), edn.IntegerIn(id))
 	case value.Kind == edn.Map && (o.F == "acquire" || o.F == "release"): // see [converter.readFields]
 	case o.F == "drain" && value.Kind == edn.Set:
 		e.Value = c.value(value)
@@ -361,7 +360,7 @@ const checkTxn = "txn"
 func (c *converter) value(v *edn.Value) histories.Value {
 	if v.Sequence() || v.Kind == edn.Set {
 		c.hasSet = c.hasSet || v.Kind == edn.Set && len(v.Items) > 1
-		return forms.ListIn(c.memory.list(len(v.Items)), v)
+		return edn.ListIn(c.memory.list(len(v.Items)), v)
 	}
 	return c.single(v)
 }
@@ -371,7 +370,7 @@ func (c *converter) single(v *edn.Value) histories.Value {
 	if v.Kind == edn.Nil && !c.layout.nothing {
 		return histories.Nil
 	}
-	return histories.Int(forms.Integer(v))
+	return histories.Int(edn.IntegerIn(v))
 }
 
 // read converts the result of a read.
@@ -422,7 +421,7 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 		m := &micros[len(micros)-1]
 		m.F = microFunction(step.Items[0].Text)
 		if m.F == "send" || m.F == "poll" { // the name of a log is also a key of maps, which is a string in JSON
-			m.Key = forms.Name(&step.Items[1])
+			m.Key = edn.Name(&step.Items[1])
 		} else {
 			m.Key = c.microKeys.Name(&step.Items[1])
 		}
@@ -435,7 +434,7 @@ func (c *converter) transaction(steps []edn.Value, space string) (histories.Valu
 				value = &value.Items[1]
 			}
 			if m.F == "w" || m.F == "append" || m.F == "r" && c.layout.records {
-				c.layout.records = c.layout.records || m.F == "w" && forms.IsCollection(value)
+				c.layout.records = c.layout.records || m.F == "w" && edn.IsCollection(value)
 				m.Value = c.single(value)
 			} else {
 				m.Value = c.value(value)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -88,7 +87,7 @@ func (c *converter) addOrphan(o *op) {
 	}
 	e.Revision = 0
 	if o.subtracts {
-		forms.Negate(&e)
+		edn.Negate(&e)
 	}
 	cut.Orphans = append(cut.Orphans, e)
 }

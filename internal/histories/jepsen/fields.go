@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -25,7 +24,7 @@ type field struct {
 func (c *converter) readFields(items []edn.Value, prefix string, inValue bool) {
 	var others []field // they come last, because what they may mean depends on whether a read has a value
 	for i := 0; i+1 < len(items); i += 2 {
-		name := forms.Name(&items[i])
+		name := edn.Name(&items[i])
 		f := field{name: prefix + name, value: &items[i+1], role: c.roleOf(name), inValue: inValue}
 		meaning := c.reader.Mapping.Output[f.name]
 		if meaning == "" || meaning == "value" && isChange(c.current.F) {
@@ -73,7 +72,7 @@ func (c *converter) foundByRefusal(o *op, value *edn.Value, begun *invocation) *
 	}
 	for _, f := range c.leavesOf(items, "") {
 		meaning := c.reader.Mapping.Output[f.name]
-		isOther := f.value.Kind != edn.Nil && forms.Integer(f.value) != request[0]
+		isOther := f.value.Kind != edn.Nil && edn.IntegerIn(f.value) != request[0]
 		isZero := f.value.Kind == edn.Int && f.value.Int == 0 // a client may leave that after any other error
 		switch {
 		case c.isErrorWord(f.value):
@@ -89,7 +88,7 @@ func (c *converter) foundByRefusal(o *op, value *edn.Value, begun *invocation) *
 // leavesOf returns the fields of a map, with the fields of the maps in it unless those are values of a register.
 func (c *converter) leavesOf(items []edn.Value, prefix string) (leaves []field) {
 	for i := 0; i+1 < len(items); i += 2 {
-		name, value := forms.Name(&items[i]), &items[i+1]
+		name, value := edn.Name(&items[i]), &items[i+1]
 		if value.Kind == edn.Map && !c.layout.records {
 			leaves = append(leaves, c.leavesOf(value.Items, prefix+name+".")...)
 		} else {
@@ -166,7 +165,7 @@ func (c *converter) meaningOf(f *field) string {
 		return "outcome"
 	case f.role == tokenRole && isNumeral(f.value) && (r.F == "acquire" || ofLock && f.name == "fence"):
 		return reading.Token
-	case f.role == ownerRole && ofLock && f.inValue && (f.name == "client" || !forms.IsCollection(f.value)):
+	case f.role == ownerRole && ofLock && f.inValue && (f.name == "client" || !edn.IsCollection(f.value)):
 		return reading.Owner
 	case r.F == "echo" && f.name == "echo":
 		return "value"
@@ -202,7 +201,7 @@ func (c *converter) hasOutcomes(name string) bool {
 }
 
 func isNumeral(v *edn.Value) bool {
-	_, is := forms.Numeral(v)
+	_, is := edn.Numeral(v)
 	return is
 }
 
@@ -231,7 +230,7 @@ func (c *converter) fieldMayRefuse(f *field) bool {
 	case oldRole, likeOldRole: // a compare-and-swap may return what it has found instead
 		values, _ := r.begun.value.Ints()
 		isExplained := f.role == oldRole && r.outcome == "refused" && v.Kind != edn.Nil
-		return r.F == "cas" && len(values) == 2 && forms.Integer(v) != values[0] && !isExplained
+		return r.F == "cas" && len(values) == 2 && edn.IntegerIn(v) != values[0] && !isExplained
 	case likeNewRole:
 		values, _ := r.begun.value.Ints()
 		return r.F == "cas" && len(values) == 2 && v.Kind == edn.Int && v.Int != values[1]
@@ -249,9 +248,9 @@ func (c *converter) fieldMayRefuse(f *field) bool {
 
 func (c *converter) repeatsField(v *edn.Value) bool {
 	if v.Sequence() {
-		return c.repeatsRequest(v, forms.List(v))
+		return c.repeatsRequest(v, edn.ListOf(v))
 	}
-	return c.repeatsRequest(v, histories.Int(forms.Integer(v)))
+	return c.repeatsRequest(v, histories.Int(edn.IntegerIn(v)))
 }
 
 // stateIn returns whether a field has the old or the new value, or nothing. It notes a name that only suggests that.
@@ -308,7 +307,7 @@ func (m *meanings) askForValue(result *edn.Value) error {
 	}
 	open := make(map[string]string)
 	for i := 0; i+1 < len(result.Items) && len(open) < reading.MaxNames; i += 2 {
-		field := forms.Name(&result.Items[i])
+		field := edn.Name(&result.Items[i])
 		open[field] = cmp.Or(m.reader.Mapping.Output[field], reading.Open)
 	}
 	if len(open) == 0 {

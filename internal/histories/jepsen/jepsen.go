@@ -18,7 +18,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -168,9 +167,9 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 			o.anonymous = false
 			err = o.setProcess(value)
 		case "time":
-			o.Time, o.timed = forms.Time(value)
+			o.Time, o.timed = edn.Time(value)
 		case "index":
-			if index, is := forms.Numeral(value); is {
+			if index, is := edn.Numeral(value); is {
 				o.index = index
 			}
 		case "error":
@@ -186,7 +185,7 @@ func (c *converter) fill(o *op, form *edn.Value) (err error) {
 		case "refused":
 			o.Refused = value.Kind == edn.Bool && value.Int == 1
 		case "revision":
-			o.Revision, _ = forms.Numeral(value)
+			o.Revision, _ = edn.Numeral(value)
 		case "value":
 			o.value = *value
 		case "offsets": // see logsOf
@@ -259,7 +258,7 @@ func (o *op) setType(v *edn.Value) (err error) {
 }
 
 func (o *op) setError(v *edn.Value) {
-	o.Error = forms.Text(v)
+	o.Error = edn.TextOf(v)
 	if v.Sequence() && len(v.Items) > 0 {
 		o.errorKind = v.Items[0].Text
 	}
@@ -290,7 +289,7 @@ func (o *op) setProcess(v *edn.Value) error {
 		o.Process = int(number)
 	case isName:
 		o.Process = histories.Nemesis
-		o.processName = forms.Name(v)
+		o.processName = edn.Name(v)
 	default:
 		return fmt.Errorf(":process %.100s: want a number from 0, or a name such as :nemesis", v)
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 )
 
@@ -33,14 +32,14 @@ func (c *converter) polled(step *edn.Value) (micros []histories.Micro) {
 	logs := step.Items[1].Items
 	for i := 0; i+1 < len(logs); i += 2 {
 		if len(logs[i+1].Items) == 0 {
-			micros = append(micros, histories.Micro{F: "poll", Key: forms.Name(&logs[i])})
+			micros = append(micros, histories.Micro{F: "poll", Key: edn.Name(&logs[i])})
 		}
 		messages := logs[i+1].Items
 		if logs[i+1].Kind == edn.Set { // it does not show in which order they came
 			messages = slices.SortedFunc(slices.Values(messages), byOffset)
 		}
 		for at := range messages {
-			micros = append(micros, histories.Micro{F: "poll", Key: forms.Name(&logs[i]), Value: c.value(&messages[at])})
+			micros = append(micros, histories.Micro{F: "poll", Key: edn.Name(&logs[i]), Value: c.value(&messages[at])})
 		}
 	}
 	return micros
@@ -67,7 +66,7 @@ func rebalancedIn(log *edn.Value) (names []string) {
 	for _, event := range log.Items {
 		keys, _ := event.Get("keys")
 		for i := range keys.Items {
-			names = append(names, forms.Name(&keys.Items[i]))
+			names = append(names, edn.Name(&keys.Items[i]))
 		}
 	}
 	return names
@@ -95,12 +94,12 @@ func assigned(o *op, keys *edn.Value) histories.Value {
 	offsets := &o.offsets
 	micros := make([]histories.Micro, len(keys.Items))
 	for i := range keys.Items {
-		micros[i] = histories.Micro{F: o.F, Key: forms.Name(&keys.Items[i])}
+		micros[i] = histories.Micro{F: o.F, Key: edn.Name(&keys.Items[i])}
 		if o.rewinds {
 			micros[i].Value = histories.Int(0)
 		}
 		for at := 0; at+1 < len(offsets.Items); at += 2 {
-			if forms.Name(&offsets.Items[at]) == micros[i].Key {
+			if edn.Name(&offsets.Items[at]) == micros[i].Key {
 				micros[i].Value = histories.Int(offsets.Items[at+1].Int)
 			}
 		}
@@ -113,7 +112,7 @@ func pollsFrom(offsets *edn.Value) histories.Value {
 	var micros []histories.Micro
 	for i := 0; i+1 < len(offsets.Items); i += 2 {
 		micros = append(micros, histories.Micro{
-			F: "poll", Key: forms.Name(&offsets.Items[i]), Value: histories.Int(offsets.Items[i+1].Int),
+			F: "poll", Key: edn.Name(&offsets.Items[i]), Value: histories.Int(offsets.Items[i+1].Int),
 		})
 	}
 	return histories.Micros(micros...)

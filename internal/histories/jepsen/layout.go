@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 )
 
@@ -36,7 +35,7 @@ func (l *layout) noteChange(f string, value *edn.Value) {
 	} else if f != "write" {
 		return
 	}
-	l.writes, l.records = true, l.records || forms.IsCollection(value)
+	l.writes, l.records = true, l.records || edn.IsCollection(value)
 }
 
 // layoutOf returns what most invocations have.

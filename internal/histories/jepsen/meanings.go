@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -40,7 +39,7 @@ func (m *meanings) function(o *op) string {
 	switch given := m.reader.Mapping.Operations[o.F]; {
 	case o.Process < 0:
 	case given != "":
-		return cmp.Or(forms.Addition(given), given)
+		return cmp.Or(edn.Addition(given), given)
 	case m.store && o.F == "get":
 		return "read"
 	case m.store && o.F == "put":
@@ -56,7 +55,7 @@ const maxProcessNames = 10
 func (m *meanings) interpret(o *op) {
 	o.name = o.F
 	o.F = m.function(o)
-	o.subtracts = forms.Addition(m.reader.Mapping.Operations[o.name]) != ""
+	o.subtracts = edn.Addition(m.reader.Mapping.Operations[o.name]) != ""
 	switch {
 	case o.Process < 0:
 		if m.reader.Mapping.Operations[o.name] == reading.Ignore {
@@ -125,7 +124,7 @@ func (m *meanings) noteOperation(name, meaning string) error {
 		if len(m.operations) == reading.MaxNames {
 			return reading.ErrTooManyNames
 		}
-		if given := m.reader.Mapping.Operations[name]; forms.Addition(given) != "" {
+		if given := m.reader.Mapping.Operations[name]; edn.Addition(given) != "" {
 			meaning = given
 		}
 		m.operations[name] = meaning

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -92,7 +91,7 @@ func (c *converter) noteRequest(o *op, argument *edn.Value) {
 	case argument.Kind == edn.Map && hasFields(o.F):
 		note(argument.Items)
 		for i := 0; i < len(argument.Items) && o.F != "transfer"; i += 2 {
-			name := forms.Name(&argument.Items[i])
+			name := edn.Name(&argument.Items[i])
 			record(c.fields, name, cmp.Or(c.fields[name], reading.Ignore))
 		}
 	case argument.Kind == edn.Map:
@@ -108,7 +107,7 @@ func (c *converter) noteWritten(v *edn.Value) {
 	c.writesIntegers = c.writesIntegers || v.Kind == edn.Int
 	c.writesOthers = c.writesOthers || v.Kind != edn.Int && v.Kind != edn.Nil
 	if v.Kind != edn.Int && v.Kind != edn.Nil && (isNonValue(v) || objects(v)) {
-		c.written[forms.Integer(v)] = true
+		c.written[edn.IntegerIn(v)] = true
 	}
 }
 
@@ -242,7 +241,7 @@ const maxQuestions = 20
 // applyOutcome lets the value of a field decide the outcome, by the mapping or else by the usual meaning.
 func (c *converter) applyOutcome(field string, v *edn.Value, usual string) {
 	r := &c.current
-	text := cmp.Or(forms.Text(v), "nil")
+	text := cmp.Or(edn.TextOf(v), "nil")
 	meaning := c.givenOutcome(field, text)
 	if meaning == "" && usual == reading.Open {
 		meaning = c.givenOutcome(field, "*")
@@ -272,14 +271,14 @@ func (c *converter) take(meaning string, v *edn.Value) {
 	r := &c.current
 	switch meaning {
 	case reading.Token, "version", "revision":
-		r.token, _ = forms.Numeral(v)
+		r.token, _ = edn.Numeral(v)
 	case "value":
 		if r.F == "read" || r.F == "dequeue" || r.F == "add-and-get" || r.F == "generate" {
 			r.event.Value = c.state(v)
 		}
 	case reading.Owner:
 		if v.Kind != edn.Nil && (r.F == "acquire" || r.F == "release") {
-			r.owner = histories.Ints(forms.Integer(v)) // a list, unlike the identifier of a request
+			r.owner = histories.Ints(edn.IntegerIn(v)) // a list, unlike the identifier of a request
 		}
 	case reading.Old, reading.New:
 		if isChange(r.F) && !hasFields(r.F) {
@@ -301,7 +300,7 @@ func (c *converter) readNonValue(field string, v *edn.Value) {
 	switch {
 	case c.isErrorWord(v):
 		c.applyOutcome(field, v, reading.Open)
-	case len(c.reader.Mapping.Outcomes) > 0 && !forms.IsCollection(v) && v.Kind != edn.Int:
+	case len(c.reader.Mapping.Outcomes) > 0 && !edn.IsCollection(v) && v.Kind != edn.Int:
 		c.applyOutcome(field, v, "ok")
 	}
 }
@@ -312,12 +311,12 @@ func (c *converter) isErrorWord(v *edn.Value) bool {
 	if v.Kind == edn.Keyword && c.writesIntegers && !c.writesOthers && ":"+v.Text != c.reader.Initial {
 		return true
 	}
-	return isNonValue(v) && !c.written[forms.Integer(v)] || c.isErrorMessage(v)
+	return isNonValue(v) && !c.written[edn.IntegerIn(v)] || c.isErrorMessage(v)
 }
 
 // isErrorMessage reports whether a result such as "no quorum" or [:error 5] cannot consist of what was written.
 func (c *converter) isErrorMessage(v *edn.Value) bool {
-	if !objects(v) || c.written[forms.Integer(v)] {
+	if !objects(v) || c.written[edn.IntegerIn(v)] {
 		return false
 	}
 	return !c.layout.grows || len(c.written) == 0
@@ -332,7 +331,7 @@ func (c *converter) readWhole(v *edn.Value) {
 	meaning := cmp.Or(c.givenOutcome("value", "*"), c.implied[f])
 	isData := meaning == reading.Old || meaning == reading.New || meaning == reading.Token
 	switch {
-	case len(c.reader.Mapping.Outcomes) > 0 && c.givenOutcome("value", cmp.Or(forms.Text(v), "nil")) != "":
+	case len(c.reader.Mapping.Outcomes) > 0 && c.givenOutcome("value", cmp.Or(edn.TextOf(v), "nil")) != "":
 		c.applyOutcome("value", v, "ok")
 	case isData && !isFalse(v) && (v.Kind != edn.Keyword || !objects(v)) && (v.Kind != edn.Nil || meaning == reading.Old):
 		c.take(meaning, v)
@@ -360,12 +359,12 @@ func (c *converter) repeatsRequest(v *edn.Value, converted histories.Value) bool
 	if v.Kind == edn.Nil || converted.Equal(begun.value) && !converted.IsNil() {
 		return true
 	}
-	if forms.IsCollection(v) && begun.f != "delete" {
+	if edn.IsCollection(v) && begun.f != "delete" {
 		return false
 	}
 	values, _ := begun.value.Ints()
-	isKey := begun.key != "" && (begun.f == "delete" || v.Kind != edn.Int) && forms.Name(v) == begun.key
-	return isKey || begun.f == "cas" && slices.Contains(values, forms.Integer(v))
+	isKey := begun.key != "" && (begun.f == "delete" || v.Kind != edn.Int) && edn.Name(v) == begun.key
+	return isKey || begun.f == "cas" && slices.Contains(values, edn.IntegerIn(v))
 }
 
 // impliesState reports whether a value is the whole list, set or string. The first such result of an operation decides
@@ -381,7 +380,7 @@ func (c *converter) impliesState(v *edn.Value) bool {
 	case r.F == "append" && v.Kind == edn.String && appendsText:
 		isNew = strings.HasSuffix(v.Text, suffix)
 	case v.Sequence() || v.Kind == edn.Set:
-		elements, _ := forms.List(v).Ints()
+		elements, _ := edn.ListOf(v).Ints()
 		at := slices.Index(elements, element)
 		isNew = at >= 0 && (r.F == "add" || elements[len(elements)-1] == element)
 	default:

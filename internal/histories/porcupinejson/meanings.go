@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
+	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
 
@@ -128,7 +128,7 @@ func (m *meanings) interpretOperations() {
 			f = "versioned-put"
 		}
 		m.report.Operations[r.name] = f
-		if addition := forms.Addition(m.given.Operations[r.name]); addition != "" {
+		if addition := edn.Addition(m.given.Operations[r.name]); addition != "" {
 			f = addition
 		}
 		m.collections = m.collections || f == "add" || f == "append" || f == "broadcast" || f == "transfer"

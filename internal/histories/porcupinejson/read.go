@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -80,7 +79,7 @@ type file struct {
 	lacksTimes      bool
 	stated          map[*operation][]histories.Micro // the old and the new value, if fields of the response have them
 
-	keyNames  forms.Keys
+	keyNames  edn.Keys
 	keys      table[string]
 	requests  table[request]
 	responses table[response]
@@ -211,8 +210,8 @@ func (f *file) element(position int, e *entry) error {
 	case isEvent:
 		return f.event(int64(position), e)
 	}
-	call, hasCall := forms.Time(&e.call)
-	end, hasEnd := forms.Time(&e.end)
+	call, hasCall := edn.Time(&e.call)
+	end, hasEnd := edn.Time(&e.end)
 	switch {
 	case !hasCall || !hasEnd:
 		return errors.New("want an event with Kind, or an operation with the integers Call and Return")
@@ -313,8 +312,8 @@ func (f *file) assemble(m *meanings, yield func(*histories.Event) error) error {
 		e.Time = last
 		e.Process = int(op.process)
 		index++
-		if forms.Addition(f.given.Operations[f.requests.all[op.request].name]) != "" {
-			forms.Negate(&e)
+		if edn.Addition(f.given.Operations[f.requests.all[op.request].name]) != "" {
+			edn.Negate(&e)
 		}
 		return yield(&e)
 	}

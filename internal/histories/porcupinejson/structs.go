@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/histories/forms"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -161,7 +160,7 @@ func (f *file) input(op *operation, input *edn.Value) (err error) {
 		name, value := input.Items[i].Text, &input.Items[i+1]
 		switch used.meaning(f.inputs, name, f.inputs.meaning(name, f.given.Input, inputFields), value) {
 		case "operation":
-			r.name = cmp.Or(forms.Text(value), nameless)
+			r.name = cmp.Or(edn.TextOf(value), nameless)
 		case "key":
 			if value.Kind != edn.Nil {
 				key = f.keyNames.Name(value)
@@ -171,7 +170,7 @@ func (f *file) input(op *operation, input *edn.Value) (err error) {
 		case "expected", "version":
 			err = f.keep(op, condition, value, false)
 		case "node":
-			r.node = forms.Text(value)
+			r.node = edn.TextOf(value)
 		case "time":
 			op.called = f.timeOf(value)
 		case "stale":
@@ -207,16 +206,16 @@ func (f *file) output(op *operation, output *edn.Value, others []edn.Value) (err
 			err = f.keep(op, result, value, r.own)
 		case "outcome":
 			if !r.own {
-				f.outcomes = append(append(append(append(f.outcomes, name...), '='), forms.Text(value)...), 0)
+				f.outcomes = append(append(append(append(f.outcomes, name...), '='), edn.TextOf(value)...), 0)
 			}
 		case "version", "revision", reading.Token:
-			op.revision, _ = forms.Numeral(value)
+			op.revision, _ = edn.Numeral(value)
 		case reading.Old, reading.New, reading.Owner:
 			f.state(op, meaning, value)
 		case "refused":
 			r.refused = value.Int == 1
 		case "error":
-			r.err = forms.Text(value)
+			r.err = edn.TextOf(value)
 		case "attempts":
 			r.attempts = int(value.Int)
 		case "time":
@@ -229,7 +228,7 @@ func (f *file) output(op *operation, output *edn.Value, others []edn.Value) (err
 }
 
 func (f *file) timeOf(v *edn.Value) time.Duration {
-	at, isTime := forms.Time(v)
+	at, isTime := edn.Time(v)
 	f.lacksTimes = f.lacksTimes || !isTime
 	return at
 }
@@ -239,9 +238,9 @@ func (f *file) state(op *operation, meaning string, v *edn.Value) {
 	part := histories.Micro{F: meaning}
 	switch {
 	case v.Sequence():
-		part.Value = forms.List(v)
+		part.Value = edn.ListOf(v)
 	case v.Kind != edn.Nil && (v.Kind != edn.String || v.Text != ""):
-		part.Value = histories.Int(forms.Integer(v))
+		part.Value = histories.Int(edn.IntegerIn(v))
 	}
 	if f.stated == nil {
 		f.stated = make(map[*operation][]histories.Micro)
@@ -259,7 +258,7 @@ func (f *file) keep(op *operation, slot int, v *edn.Value, own bool) error {
 		f.keepList(op, slot, micros)
 		return err
 	case v.Sequence():
-		f.keepList(op, slot, forms.List(v))
+		f.keepList(op, slot, edn.ListOf(v))
 		return nil
 	case v.Kind == edn.Int:
 		op.kinds[slot] = number
@@ -273,7 +272,7 @@ func (f *file) keep(op *operation, slot int, v *edn.Value, own bool) error {
 	default:
 		op.kinds[slot] = text
 	}
-	op.values[slot] = forms.Integer(v)
+	op.values[slot] = edn.IntegerIn(v)
 	return nil
 }
 
@@ -287,11 +286,11 @@ func microsOf(v *edn.Value) (histories.Value, error) {
 		if !step.Sequence() || len(step.Items) < 3 || len(step.Items) > 4 {
 			return histories.Nil, fmt.Errorf("micro-operation %.100s: want [f, key, value] or [f, key, value, revision]", step)
 		}
-		micros[i] = histories.Micro{F: step.Items[0].Text, Key: forms.Text(&step.Items[1])}
+		micros[i] = histories.Micro{F: step.Items[0].Text, Key: edn.TextOf(&step.Items[1])}
 		if value := &step.Items[2]; value.Sequence() {
-			micros[i].Value = forms.List(value)
+			micros[i].Value = edn.ListOf(value)
 		} else if value.Kind != edn.Nil {
-			micros[i].Value = histories.Int(forms.Integer(value))
+			micros[i].Value = histories.Int(edn.IntegerIn(value))
 		}
 		if len(step.Items) == 4 {
 			micros[i].Revision = step.Items[3].Int

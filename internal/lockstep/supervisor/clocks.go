@@ -9,7 +9,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // clock is one of the clocks by which a thread can wait.
@@ -23,7 +22,7 @@ const (
 
 // clockOf returns the clock for an ID of Linux.
 func clockOf(id uint64) clock {
-	if uint32(id) <= unix.CLOCK_TAI && vdso.WallClocks>>uint32(id)&1 != 0 {
+	if uint32(id) <= unix.CLOCK_TAI && tracee.WallClocks>>uint32(id)&1 != 0 {
 		return wallClock
 	}
 	return monotonicClock
@@ -163,7 +162,7 @@ func (s *supervisor) fillPage(t *thread) (cost int64) {
 		cost = readingCost
 	}
 	monotonic := s.shown(p, monotonicClock)
-	*s.segment.Page = vdso.Page{
+	*s.segment.Page = tracee.Page{
 		Readings: maxReadings, Monotonic: monotonic, Wall: s.shown(p, wallClock),
 		MonotonicStep: int64(uint64(cost) * p.clocks.Monotonic.Rate / guest.NormalRate),
 		WallStep:      int64(uint64(cost) * p.clocks.Wall.Rate / guest.NormalRate),
@@ -224,7 +223,7 @@ func (s *supervisor) readClock(t *thread) bool {
 // clockOfID returns what a thread reads from a clock of Linux.
 func (s *supervisor) clockOfID(t *thread, id uint64) (value int64, exists bool) {
 	if !isProcessorClock(id) {
-		return s.shown(t.process, clockOf(id)), uint32(id) <= unix.CLOCK_TAI && uint32(id) != vdso.UnusedClock
+		return s.shown(t.process, clockOf(id)), uint32(id) <= unix.CLOCK_TAI && uint32(id) != tracee.UnusedClock
 	}
 	const ofThread, kindBits, ofDevice = 4, 3, 3 // see clock_getcpuclockid(3) and the kernel's posix-timers.h
 	owner := t

@@ -5,9 +5,7 @@ package supervisor
 import (
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/lockstep/patch"
-	"github.com/capsize-raft/capsize/internal/lockstep/procfs"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
+	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // This file lets the processor's cycle counter follow virtual time. The instructions that read it raise SIGSEGV, and
@@ -21,7 +19,7 @@ func (s *supervisor) readCounter(t *thread) bool {
 		return false
 	}
 	t.LoadRegs()
-	length, readsProcessor := patch.CounterInstruction(t.Load[[3]byte](t.Regs.Rip))
+	length, readsProcessor := tracee.CounterInstruction(t.Load[[3]byte](t.Regs.Rip))
 	if length == 0 {
 		return false
 	}
@@ -31,7 +29,7 @@ func (s *supervisor) readCounter(t *thread) bool {
 		if t.counterReadings%maxReadings == 0 && !s.paceReadings(t) {
 			return false
 		}
-		cycles := uint64(s.shown(t.process, monotonicClock)) * procfs.CyclesPerNanosecond
+		cycles := uint64(s.shown(t.process, monotonicClock)) * tracee.CyclesPerNanosecond
 		t.Regs.Rax = uint64(uint32(cycles))
 		t.Regs.Rdx = cycles >> 32
 		if readsProcessor {
@@ -54,8 +52,8 @@ func (t *thread) restoreFaultHandling() {
 	}
 	t.SetMask(mask | bitOf(unix.SIGSEGV))
 	if action := t.process.faultAction; action.handler != 0 {
-		t.Store(vdso.ScratchAddress, action)
-		_ = t.Inject(unix.SYS_RT_SIGACTION, uint64(unix.SIGSEGV), vdso.ScratchAddress, 0, maskSize) // it was valid before
+		t.Store(tracee.ScratchAddress, action)
+		_ = t.Inject(unix.SYS_RT_SIGACTION, uint64(unix.SIGSEGV), tracee.ScratchAddress, 0, maskSize) // it was valid before
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/lockstep/procfs"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
@@ -53,13 +52,13 @@ func (s *supervisor) describeMachine(t *thread) bool {
 		default:
 			return t.fail(unix.EINVAL)
 		}
-		t.Store(t.Arg(1), unix.Rusage{Utime: unix.NsecToTimeval(used), Maxrss: procfs.ResidentMemory >> 10})
+		t.Store(t.Arg(1), unix.Rusage{Utime: unix.NsecToTimeval(used), Maxrss: tracee.ResidentMemory >> 10})
 	case unix.SYS_TIMES:
 		t.Store(t.Arg(0), unix.Tms{Utime: t.process.usedTime / tick, Cutime: t.process.childrenTime / tick})
 		return t.answer(s.now / tick)
 	case unix.SYS_SYSINFO:
 		t.Store(t.Arg(0), unix.Sysinfo_t{
-			Uptime: s.now / int64(time.Second), Totalram: procfs.Memory, Freeram: procfs.Memory / 2, Unit: 1,
+			Uptime: s.now / int64(time.Second), Totalram: tracee.MemoryFile, Freeram: tracee.MemoryFile / 2, Unit: 1,
 		})
 	}
 	return t.answer(0)
@@ -162,8 +161,8 @@ func (s *supervisor) readLink(t *thread) bool {
 // machineFile is a rewritten file of /proc, which a process may read in several parts.
 type machineFile struct{ name, text string }
 
-func (s *supervisor) machine() procfs.Machine {
-	return procfs.Machine{
+func (s *supervisor) machine() tracee.MachineFiles {
+	return tracee.MachineFiles{
 		Booted: time.Unix(0, s.epoch), Uptime: time.Duration(s.now), Random: s.entropy, Inodes: s.inodes,
 		IsPaused: func(id int) bool {
 			t := s.findThread(id)

@@ -11,9 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/lockstep/patch"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // program describes what a process executes.
@@ -100,7 +98,7 @@ func (s *supervisor) prepareProgram(t *thread) error {
 		return fmt.Errorf("%s is a 32-bit program, which the supervisor does not support: build it for amd64, or test "+
 			"it with real processes", p.name)
 	}
-	if err := t.Inject(unix.SYS_SHMAT, uint64(s.segment.ID), vdso.Address, mayExecute); err != nil {
+	if err := t.Inject(unix.SYS_SHMAT, uint64(s.segment.ID), tracee.PageAddress, mayExecute); err != nil {
 		return fmt.Errorf("map the virtual clock into %s: %w", p.name, err)
 	}
 	id, executable := s.examine(t.Path("exe"))
@@ -120,8 +118,8 @@ func (s *supervisor) prepareProgram(t *thread) error {
 		switch value := word(at + 8); word(at) {
 		case randomKey:
 			s.randomize(t, value, randomSize)
-		case vdso.AuxiliaryKey:
-			t.Store(at+8, uint64(vdso.Address))
+		case tracee.AuxiliaryKey:
+			t.Store(at+8, uint64(tracee.PageAddress))
 		case entryKey:
 			for _, edit := range edits {
 				if err := t.Patch(value-executable.EntryOffset+edit.Offset, edit.Code); err != nil {
@@ -134,15 +132,15 @@ func (s *supervisor) prepareProgram(t *thread) error {
 }
 
 // examine returns the edits for an executable or a library. A file that cannot be read gets none.
-func (s *supervisor) examine(path string) (fileID, patch.Program) {
+func (s *supervisor) examine(path string) (fileID, tracee.Program) {
 	file, err := os.Open(path)
 	if err != nil {
-		return fileID{}, patch.Program{}
+		return fileID{}, tracee.Program{}
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	info, err := file.Stat()
 	if err != nil {
-		return fileID{}, patch.Program{}
+		return fileID{}, tracee.Program{}
 	}
 	stat := info.Sys().(*syscall.Stat_t)
 	id := fileID{stat.Dev, stat.Ino, stat.Size}
@@ -153,14 +151,14 @@ func (s *supervisor) examine(path string) (fileID, patch.Program) {
 }
 
 // readProgram maps a file to examine it, which is faster than reading it.
-func (s *supervisor) readProgram(file *os.File, size int64) patch.Program {
+func (s *supervisor) readProgram(file *os.File, size int64) tracee.Program {
 	contents, err := unix.Mmap(int(file.Fd()), 0, int(size), unix.PROT_READ, unix.MAP_PRIVATE)
 	if err != nil {
-		return patch.Program{}
+		return tracee.Program{}
 	}
 	defer func() { _ = unix.Munmap(contents) }() // it was mapped
-	return patch.Read(contents, patch.Targets{
-		Counter: vdso.CounterAddress, SystemCall: vdso.SystemCallAddress, IsOwn: s.root.file == fileID{},
+	return tracee.ReadProgram(contents, tracee.Targets{
+		Counter: tracee.CounterAddress, SystemCall: tracee.SystemCallAddress, IsOwn: s.root.file == fileID{},
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // signalFile is a signalfd. A real one is ready if the thread that polls it has a signal, so it would never be ready
@@ -111,7 +110,7 @@ func (t *thread) readySignalFile() *signalFile {
 // readSignals handles the read of a signalFile that is ready. It takes the signals with sigtimedwait(2).
 func (s *supervisor) readSignals(t *thread, file *signalFile) bool {
 	const recordSize, maskSize = 128, 8
-	const maskAt, timeoutAt, infoAt = vdso.ScratchAddress, vdso.ScratchAddress + 8, vdso.ScratchAddress + 64
+	const maskAt, timeoutAt, infoAt = tracee.ScratchAddress, tracee.ScratchAddress + 8, tracee.ScratchAddress + 64
 	buffers := t.buffers()
 	room := sizeOf(buffers) / recordSize
 	if room == 0 {

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 func bitOf(signal unix.Signal) uint64 { return 1 << (signal - 1) }
@@ -124,11 +123,11 @@ func (s *supervisor) takeSignal(t *thread) bool {
 		t.mayHaveSignal = true
 		return s.waitOrAnswer(t, s.after(t, t.loadTime(t.Arg(2), nanoseconds)), -int64(unix.EAGAIN))
 	}
-	if !s.attempt(t, 1, vdso.ScratchAddress) {
+	if !s.attempt(t, 1, tracee.ScratchAddress) {
 		return false
 	}
 	if t.Result() > 0 {
-		info := s.completeSignal(t.process, t.Load[signalInfo](vdso.ScratchAddress))
+		info := s.completeSignal(t.process, t.Load[signalInfo](tracee.ScratchAddress))
 		t.Store(t.Arg(1), info)
 	}
 	return true

@@ -16,7 +16,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 const traceOptions = unix.PTRACE_O_EXITKILL | unix.PTRACE_O_TRACESECCOMP | unix.PTRACE_O_TRACESYSGOOD |
@@ -29,7 +28,7 @@ const maxOutput = 1 << 20
 // start starts the first program, and stops it before its first instruction. finish ends all processes, and completes
 // the result.
 func (s *supervisor) start() (finish func(), err error) {
-	s.segment, err = vdso.New()
+	s.segment, err = tracee.NewPage()
 	if err != nil {
 		return nil, err
 	}
@@ -176,7 +175,7 @@ func (s *supervisor) startRoot(output *os.File) error {
 // confine makes the first process mount its own /proc, and install the filter that all others inherit. Unless the user
 // is root, it then gives up the capabilities that it needed for that.
 func (s *supervisor) confine(t *thread) error {
-	free := uint64(vdso.ScratchAddress)
+	free := uint64(tracee.ScratchAddress)
 	place := func(data []byte) uint64 {
 		address := free
 		t.Write(address, data)

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // This file performs a blocking transfer as several calls that do not block. The thread makes these calls itself, so
@@ -150,7 +149,7 @@ func (s *supervisor) takeStep(t *thread, peeks bool) (result int64, hasStopped b
 
 // skipDone changes the arguments of a transfer to those for its rest, and returns the call that takes them.
 func (t *thread) skipDone(arguments *[6]uint64) (number uint64) {
-	const headerAt, buffersAt = vdso.ScratchAddress, vdso.ScratchAddress + 64
+	const headerAt, buffersAt = tracee.ScratchAddress, tracee.ScratchAddress + 64
 	const messageSize = 64 // of struct mmsghdr
 	done := uint64(t.done)
 	switch t.Call() {
@@ -200,7 +199,7 @@ func (t *thread) hasLost(borrowed int) bool {
 // performOnOldFile performs a call on the file for which its thread has waited, although the process has no descriptor
 // for it any more (see close(2)). The thread receives the supervisor's copy through a socket, and closes it afterwards.
 func (s *supervisor) performOnOldFile(t *thread, number uint64, arguments [6]uint64) (result int64, hasStopped bool) {
-	const endsAt = vdso.ScratchAddress + vdso.ScratchSize - 256 // after the buffers of skipDone
+	const endsAt = tracee.ScratchAddress + tracee.ScratchSize - 256 // after the buffers of skipDone
 	const headerAt, controlAt = endsAt + 8, endsAt + 128
 	result, hasStopped = s.perform(t, unix.SYS_SOCKETPAIR, unix.AF_UNIX, unix.SOCK_DGRAM, 0, endsAt)
 	if result < 0 || !hasStopped {

@@ -21,9 +21,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
-	"github.com/capsize-raft/capsize/internal/lockstep/patch"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
 )
 
 // Times are nanoseconds on the monotonic clock of the virtual machine, unless they are part of a [deadline].
@@ -47,9 +45,9 @@ const (
 type supervisor struct {
 	job           *job.Job
 	traps         map[uint64][]trap // by the number of the system call
-	segment       vdso.Segment
+	segment       tracee.Segment
 	pageOwner     *thread // see [supervisor.chargeReadings]
-	programs      map[fileID]patch.Program
+	programs      map[fileID]tracee.Program
 	isInterrupted *atomic.Bool
 	wakeTimer     int32 // see [supervisor.createWakeTimer]
 
@@ -74,7 +72,7 @@ type supervisor struct {
 	network   network
 	files     fileTimes
 	refusals  refusals
-	inodes    map[string]string // see [procfs.Machine]
+	inodes    map[string]string // see [tracee.MachineFiles]
 
 	// These are reused by each choice.
 	runnable []*thread
@@ -91,7 +89,7 @@ func Run(j *job.Job, isInterrupted *atomic.Bool) job.Result {
 	runtime.LockOSThread() // a tracer is a thread
 	runtime.GOMAXPROCS(2)  // this thread keeps its processor while it waits
 	s := &supervisor{
-		job: j, programs: make(map[fileID]patch.Program), inodes: make(map[string]string),
+		job: j, programs: make(map[fileID]tracee.Program), inodes: make(map[string]string),
 		isInterrupted: isInterrupted, now: bootTime, epoch: j.Start.UnixNano() - bootTime,
 		order: rand.New(rand.NewPCG(j.Seed, 1)), entropy: rand.New(rand.NewPCG(j.Seed, 2)),
 		spins: spins{lastLength: make(map[fileID]int), changeNothing: make(map[uint64]bool)},

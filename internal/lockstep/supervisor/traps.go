@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/lockstep/vdso"
+	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
 )
 
 // A handler prepares or performs the system call at which a thread has stopped. It reports whether the thread can
@@ -53,9 +53,9 @@ func traps(servesFUSE bool) []trap {
 	all := []trap{
 		on(s.futex, unix.SYS_FUTEX),
 		on(s.read, unix.SYS_READ, unix.SYS_READV, unix.SYS_RECVMSG, unix.SYS_RECVMMSG, unix.SYS_ACCEPT, unix.SYS_ACCEPT4),
-		on(s.read, unix.SYS_RECVFROM).unless(5, unix.BPF_JEQ, vdso.Unobserved),
+		on(s.read, unix.SYS_RECVFROM).unless(5, unix.BPF_JEQ, tracee.Unobserved),
 		on(s.write, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_SENDMSG, unix.SYS_SENDMMSG),
-		on(s.write, unix.SYS_SENDTO).unless(5, unix.BPF_JEQ, vdso.Unobserved),
+		on(s.write, unix.SYS_SENDTO).unless(5, unix.BPF_JEQ, tracee.Unobserved),
 		on(keepingItsFile(s.epollWait), unix.SYS_EPOLL_WAIT),
 		// Go's scheduler often polls with this call.
 		on(keepingItsFile(s.epollWait), unix.SYS_EPOLL_PWAIT).when(3, unix.BPF_JSET, anyBit),
@@ -67,7 +67,7 @@ func traps(servesFUSE bool) []trap {
 		on(s.sendFile, unix.SYS_SENDFILE),
 		on(s.bind, unix.SYS_BIND),
 		on(s.connect, unix.SYS_CONNECT),
-		on(s.namePeer, unix.SYS_GETPEERNAME).unless(5, unix.BPF_JEQ, vdso.Unobserved),
+		on(s.namePeer, unix.SYS_GETPEERNAME).unless(5, unix.BPF_JEQ, tracee.Unobserved),
 		on(s.listen, unix.SYS_LISTEN),
 		on(s.sleep, unix.SYS_NANOSLEEP, unix.SYS_CLOCK_NANOSLEEP),
 		on(s.yield, unix.SYS_SCHED_YIELD),

@@ -15,7 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 )
 
 const filterPriority = -300 // before connection tracking (-200), so that established connections are cut too
@@ -47,7 +47,7 @@ type filter struct {
 	cut     []faultspec.Pair
 	carried map[faultspec.Pair]uint64 // what the cut has dropped before the sets were filled again
 
-	conn  *tables.Conn
+	conn  *packets.TableConn
 	made  bool // the table exists
 	owned bool // the table ends with the socket
 }
@@ -265,7 +265,7 @@ func (f *filter) prepare() error {
 // open makes sure that there is a socket, and gives it time for one operation.
 func (f *filter) open() (err error) {
 	if f.conn == nil {
-		f.conn, err = tables.Open()
+		f.conn, err = packets.OpenTables()
 	}
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 )
 
 // The kinds of packets that the filter drops.
@@ -44,7 +44,7 @@ func (d drops) add(sort string, addresses ...netip.Addr) {
 // to them.
 type dropSet struct {
 	sort   string
-	family tables.Family
+	family packets.Family
 }
 
 // dropSets are the sets that a cut fills, in the order of their rules.
@@ -52,7 +52,7 @@ var dropSets = setsOf(fromPeers, requests, answers, announced, strays)
 
 func setsOf(sorts ...string) (all []dropSet) {
 	for _, sort := range sorts {
-		for _, family := range tables.Families {
+		for _, family := range packets.Families {
 			all = append(all, dropSet{sort, family})
 		}
 	}

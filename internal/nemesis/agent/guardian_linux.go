@@ -22,7 +22,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/clock"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
+	"github.com/capsize-raft/capsize/internal/nemesis/agent/packets"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
 
@@ -174,7 +174,7 @@ func (u Undo) revert() error {
 	case u.Remedy != nil:
 		return u.Remedy.revert()
 	case u.Tables != nil:
-		return errors.Join(lists.Map(*u.Tables, tables.Remove)...)
+		return errors.Join(lists.Map(*u.Tables, packets.RemoveTables)...)
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/storage"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
@@ -23,7 +22,7 @@ var kinds = byName(
 	kind[Lines, LinesReply]{}, kind[Dying, DyingReply]{}, kind[Serving, struct{}]{}, kind[LogCut, LogCutReply]{},
 	kind[Limits, LimitsReply]{}, kind[Clock, ClockReply]{}, kind[HostClocks, HostClocksReply]{},
 	kind[Disk, DiskReply]{}, kind[PowerFail, PowerFailReply]{}, kind[KillAt, KillAtReply]{},
-	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, storage.Report]{},
+	kind[Damage, DamageReply]{}, kind[Aside, AsideReply]{}, kind[Storage, StorageReport]{},
 	kind[Block, BlockReply]{}, kind[Shape, ShapeReply]{}, kind[Linked, LinkedReply]{}, kind[Reset, ResetReply]{},
 	kind[Probe, struct{}]{}, kind[Arrived, ArrivedReply]{}, kind[Addresses, AddressesReply]{},
 	kind[Moved, struct{}]{}, kind[Resolve, ResolveReply]{}, kind[Deposit, struct{}]{},

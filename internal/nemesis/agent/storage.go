@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/storage"
 )
 
 // Storage asks where a process with a data directory has written since its first start.
@@ -14,10 +13,10 @@ type Storage struct {
 
 func (s *Storage) validate() error { return validateName("process", s.Process) }
 
-func (s Storage) handle(a *agent, _ uint64) (storage.Report, error) {
+func (s Storage) handle(a *agent, _ uint64) (StorageReport, error) {
 	tracker := a.trackers.get(s.Process)
 	if tracker == nil {
-		return storage.Report{}, fmt.Errorf("%s was not started with a data directory", s.Process)
+		return StorageReport{}, fmt.Errorf("%s was not started with a data directory", s.Process)
 	}
 	var open []string
 	if l := a.supervisor.running(s.Process); l != nil {
@@ -27,7 +26,7 @@ func (s Storage) handle(a *agent, _ uint64) (storage.Report, error) {
 }
 
 // trackers has a tracker for each process with a data directory. The zero value has none.
-type trackers struct{ byProcess[storage.Tracker] }
+type trackers struct{ byProcess[storageTracker] }
 
 // starting is called before each start of a process.
 func (t *trackers) starting(root string, spec clusters.Process) {
@@ -38,7 +37,7 @@ func (t *trackers) starting(root string, spec clusters.Process) {
 		tracker.Restarting()
 		return
 	}
-	t.add(spec.Name, storage.New(root, spec))
+	t.add(spec.Name, newStorageTracker(root, spec))
 }
 
 // measure is called before a fault may take data from a process.

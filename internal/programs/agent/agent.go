@@ -18,7 +18,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/userns"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/programs/container"
 )
 
 const help = `The capsize agent injects and heals faults on one node of a cluster under test.
@@ -102,17 +101,17 @@ func commandOf(args []string) func() error {
 	switch {
 	case len(args) >= 2 && args[0] == agent.DiskCommand:
 		return func() error { return agent.ServeDisk(args[1], args[2:]...) }
-	case len(args) == 1 && args[0] == container.HostCommand:
-		return func() error { return container.Serve(os.Stdin, os.Stdout) }
-	case len(args) == 2 && args[0] == container.PackCommand:
-		return func() error { return container.Pack(os.Stdout, args[1]) }
-	case len(args) == 3 && args[0] == container.OverwriteCommand:
-		return func() error { return container.Overwrite(args[1], args[2]) }
-	case len(args) == 1 && args[0] == container.IdleCommand:
-		return func() error { return container.Idle(0) }
-	case len(args) == 2 && args[0] == container.IdleCommand:
+	case len(args) == 1 && args[0] == hostCommand:
+		return func() error { return serveSSH(os.Stdin, os.Stdout) }
+	case len(args) == 2 && args[0] == packCommand:
+		return func() error { return pack(os.Stdout, args[1]) }
+	case len(args) == 3 && args[0] == overwriteCommand:
+		return func() error { return overwrite(args[1], args[2]) }
+	case len(args) == 1 && args[0] == idleCommand:
+		return func() error { return idle(0) }
+	case len(args) == 2 && args[0] == idleCommand:
 		if limit, err := time.ParseDuration(args[1]); err == nil {
-			return func() error { return container.Idle(limit) }
+			return func() error { return idle(limit) }
 		}
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/reports/leadcount"
 )
 
 // Span is the time of which a State keeps single seconds.
@@ -36,7 +35,7 @@ type State struct {
 	Problems     []Note
 	ProblemCount int
 
-	led     leadcount.Nodes
+	led     LeadCounts
 	seconds [int(Span / time.Second)]Second
 	open    map[int]time.Duration // when the operation of a process was called
 	leader  string

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/systems/refclient"
+	"github.com/capsize-raft/capsize/internal/systems/raftnode"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -46,7 +46,7 @@ func (s *forgetfulStore) lose(choose func(int) int) {
 	s.victim = keys[choose(len(keys))]
 }
 
-// Do implements [refclient.Transport].
+// Do implements [raftnode.Transport].
 func (s forgetfulNode) Do(ctx context.Context, command kv.Command, _ bool) (kv.Result, error) {
 	time.Sleep(time.Millisecond)
 	s.mu.Lock()
@@ -55,7 +55,7 @@ func (s forgetfulNode) Do(ctx context.Context, command kv.Command, _ bool) (kv.R
 	switch result.Status {
 	case kv.Applied:
 	case kv.Mismatch:
-		return result, refclient.Mismatch(result.Found)
+		return result, raftnode.Mismatch(result.Found)
 	case kv.Held:
 		return result, &histories.Refusal{}
 	default:
@@ -113,7 +113,7 @@ func (s forgetfulNode) forget(read kv.Action, found *kv.Found) {
 	}
 }
 
-// Changes implements [refclient.Transport]. A watch gets every change, so only the reads can show a loss.
+// Changes implements [raftnode.Transport]. A watch gets every change, so only the reads can show a loss.
 func (s *forgetfulStore) Changes(_ context.Context, from, to string, after int64) ([]kv.Change, int64, error) {
 	time.Sleep(10 * time.Millisecond)
 	s.mu.Lock()
@@ -129,11 +129,11 @@ func (s *forgetfulStore) open(node string) systems.KV {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.clients++
-	return &forgetfulClient{refclient.Client{Transport: forgetfulNode{s, node}, ID: fmt.Sprint("c", s.clients)}}
+	return &forgetfulClient{raftnode.Requester{Transport: forgetfulNode{s, node}, ID: fmt.Sprint("c", s.clients)}}
 }
 
 // forgetfulClient adds the operations of Maelstrom's workloads to those of the reference node.
-type forgetfulClient struct{ refclient.Client }
+type forgetfulClient struct{ raftnode.Requester }
 
 func (*forgetfulClient) Close() error { return nil }
 

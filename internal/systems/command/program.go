@@ -22,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
-	"github.com/capsize-raft/capsize/internal/systems/helper"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -124,7 +123,7 @@ type programClient struct {
 
 // clientProcess is a running client program.
 type clientProcess struct {
-	*helper.Process
+	*HelperProcess
 	status  string        // how it has exited; valid once ended is closed
 	answers chan []byte   // lines of output; closed when the program closes its output
 	ended   chan struct{} // closed when the process has exited
@@ -361,11 +360,11 @@ func (c *programClient) startProcess() (*clientProcess, error) {
 		return nil, c.unusable
 	}
 	stderr := new(lastLines)
-	process, err := helper.Start(c.cluster, helper.Command{Dir: c.spec.Directory, Argv: c.argv, Stderr: stderr})
+	process, err := startHelper(c.cluster, HelperCommand{Dir: c.spec.Directory, Argv: c.argv, Stderr: stderr})
 	if err != nil {
 		return nil, err
 	}
-	p := &clientProcess{Process: process, answers: make(chan []byte), ended: make(chan struct{}), errors: stderr}
+	p := &clientProcess{HelperProcess: process, answers: make(chan []byte), ended: make(chan struct{}), errors: stderr}
 	go p.listen(answers.MaxBytes + int(c.spec.MaxValueSize))
 	return p, nil
 }

@@ -23,9 +23,9 @@ var sharedHabits = Habits{
 	"state-bytes":     append(slices.Repeat([]string{"0"}, 45), "1500000", "1500000", "4500000"),
 }
 
-// MessageFaults returns the values of the habit "message-fault" for a node that owns the transport of its library. A
+// messageFaults returns the values of the habit "message-fault" for a node that owns the transport of its library. A
 // third of the tests have a fault, and half of those restrict it to one of the given types of messages.
-func MessageFaults(types ...string) []string {
+func messageFaults(types ...string) []string {
 	var faults []string
 	for _, fate := range []string{"lose", "duplicate", "overtake"} {
 		for _, messageType := range types {

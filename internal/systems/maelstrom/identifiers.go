@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
-	"github.com/capsize-raft/capsize/internal/systems/maelstrom/services"
+	"github.com/capsize-raft/capsize/internal/systems/maelstrom/bridge"
 )
 
 // identifier returns a unique identifier, which can be any JSON value, as the history stores it: an integer, or the
@@ -30,6 +30,6 @@ func identifier(id json.RawMessage) (int64, error) {
 			return histories.Word(text), nil
 		}
 	}
-	text, err := services.Normalise(id)
+	text, err := bridge.Normalise(id)
 	return histories.Word(text), err
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/systems/maelstrom/bridge"
-	"github.com/capsize-raft/capsize/internal/systems/maelstrom/services"
 )
 
 const (
@@ -21,7 +20,7 @@ const (
 // serviceLinks connect the nodes to Maelstrom's services, which run in this process, where no fault of a node reaches
 // them. They work while a client is open.
 type serviceLinks struct {
-	services *services.Services
+	services *bridge.Services
 	http     http.Client
 
 	mu      sync.Mutex
@@ -34,7 +33,7 @@ type serviceLinks struct {
 
 func newServiceLinks() *serviceLinks {
 	return &serviceLinks{
-		services: services.New(1), linked: make(map[string]bool), streams: make(map[string]*bridge.Stream),
+		services: bridge.NewServices(1), linked: make(map[string]bool), streams: make(map[string]*bridge.Stream),
 		// without a proxy
 		http: http.Client{Transport: &http.Transport{IdleConnTimeout: time.Minute}, Timeout: exchangeLimit},
 	}

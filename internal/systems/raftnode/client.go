@@ -16,15 +16,14 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/systems/refclient"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// client is the client of one process. It sends the commands of a [refclient.Client] over HTTP.
+// client is the client of one process. It sends the commands of a [Requester] over HTTP.
 type client struct {
-	refclient.Client
+	Requester
 	web        *web.Client
 	addresses  []string // of all nodes, the client's own first
 	nodes      []string // in the order of addresses
@@ -61,7 +60,7 @@ func newSession() (string, error) {
 	return hex.EncodeToString(b[:]), nil
 }
 
-// Do implements [refclient.Transport].
+// Do implements [Transport].
 func (c *client) Do(ctx context.Context, command kv.Command, stale bool) (kv.Result, error) {
 	method, path, body := encode(command)
 	if stale {
@@ -77,7 +76,7 @@ func (c *client) Do(ctx context.Context, command kv.Command, stale bool) (kv.Res
 	return result, err
 }
 
-// Changes implements [refclient.Transport].
+// Changes implements [Transport].
 func (c *client) Changes(ctx context.Context, from, to string, after int64) (changes []kv.Change, _ int64, _ error) {
 	query := url.Values{"from": {from}, "to": {to}, "after": {strconv.FormatInt(after, 10)}}
 	got, err := c.do(ctx, http.MethodGet, "/v1/watch?"+query.Encode(), nil)
@@ -227,9 +226,9 @@ func (c *client) do(ctx context.Context, method, path string, body map[string]an
 	c.Sequence++
 	c.attempts = 0
 	c.answeredBy = ""
-	return refclient.Retry(ctx, c.retries+1, func(attempt int) (answer, error) {
+	return retry(ctx, c.retries+1, func(attempt int) (answer, error) {
 		got, err := c.try(ctx, attempt, method, path, body)
-		if refclient.IsAnswer(err) {
+		if isAnswer(err) {
 			c.answeredBy = c.nodes[attempt%len(c.addresses)]
 		}
 		return got, err
@@ -300,7 +299,7 @@ func (a answer) toError(request *http.Request, response *http.Response) error {
 	case a.Outcome != "definite" || response.StatusCode < http.StatusBadRequest:
 		return err
 	case response.StatusCode == http.StatusConflict && a.Error == "mismatch":
-		return refclient.Mismatch(a.found())
+		return Mismatch(a.found())
 	case response.StatusCode == http.StatusConflict && a.Error == "another owner holds the lock":
 		return &histories.Refusal{}
 	case response.StatusCode == http.StatusGone:

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/systems/refclient"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/systems"
@@ -139,7 +138,7 @@ func (s *System) process(c clusters.Cluster, node, origin, others string) cluste
 	argv = append(argv, s.options.Flags...)
 	process := clusters.Process{
 		Name: "db", Argv: argv, Dir: dir, Log: path.Join(dir, "db.log"), Data: path.Join(dir, dataDir),
-		WAL: refclient.WALFiles, Stop: clusters.Stop{Within: 20 * time.Second},
+		WAL: walFiles, Stop: clusters.Stop{Within: 20 * time.Second},
 	}
 	if s.isSimulated {
 		process.Trace = path.Join(dir, s.traceFile())
@@ -274,7 +273,7 @@ func (s *System) Capabilities() systems.Capabilities {
 
 // limits returns the limits of the node, of which the flag --sessions lowers one.
 func (s *System) limits() systems.Limits {
-	limits := systems.Limits(refclient.Limits())
+	limits := systems.Limits(RequestLimits())
 	most := limits.Sessions
 	for _, flag := range s.options.Flags {
 		var sessions int

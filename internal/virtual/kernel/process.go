@@ -17,7 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/simulation/network"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // Command describes a process. Its functions are called outside the process, and may let time pass.
@@ -163,7 +163,7 @@ func (p *Process) crash(cause, function string) {
 	if at := strings.Index(stack, function); at >= 0 {
 		stack = stack[strings.LastIndexByte(stack[:at], '\n')+1:]
 	}
-	stack = copies.RestoreNames(ownFrames.ReplaceAllString(stack, ""))
+	stack = protocol.RestoreNames(ownFrames.ReplaceAllString(stack, ""))
 	text := fmt.Sprintf("%s\n\n%s\n%s", cause, head, stack)
 	left := hooks.Leave()
 	p.print([]byte(text))

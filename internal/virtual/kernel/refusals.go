@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // refusal is a call that has failed because it cannot be simulated.
@@ -105,7 +105,7 @@ func caller() (called, line string) {
 	var counters [64]uintptr
 	frames := runtime.CallersFrames(counters[:runtime.Callers(0, counters[:])])
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
-		name, copied := strings.CutPrefix(frame.Function, copies.Prefix)
+		name, copied := strings.CutPrefix(frame.Function, protocol.CopyPrefix)
 		isProgram := copied || strings.HasPrefix(name, "main.")
 		if isProgram && !strings.HasPrefix(name, "golang.org/x/sys/") {
 			return called, fmt.Sprintf(" (%s:%d)", frame.File, frame.Line)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // This file has the hooks by which package machines compares the state machines of an application. They wrap only the
@@ -41,7 +41,7 @@ var allMachineHooks = []machineHooks{
 // dragonboatHooks returns the hooks of a release. group is its name for the number of a Raft group.
 func dragonboatHooks(module, group string) machineHooks {
 	const settings = "config.SnapshotEntries, config.CompactionOverhead"
-	source := strings.Replace(dragonboatMachines, "LIBRARY", copies.Prefix+module, 1)
+	source := strings.Replace(dragonboatMachines, "LIBRARY", protocol.CopyPrefix+module, 1)
 	return machineHooks{module, "v3.3.0", "internal/rsm", source, []edit.Edit{
 		edit.Before("node.go", "notifyCommit := nhConfig.NotifyCommit", settings+" = rsm.CapsizeLower("+settings+")"),
 		edit.Before("internal/rsm/managed.go", "s := &NativeSM{",

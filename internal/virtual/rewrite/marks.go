@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // With [Options].Cover, the files that the user can edit also get the marks of a [statements.Layout], from which a
@@ -62,6 +62,6 @@ func (s *source) marksIn(value ast.Expr) []edit {
 // importCover lets a file use its marks, if it has any. It must be called before the file gets other edits.
 func (s *source) importCover() {
 	if end := s.file.Name.End(); len(s.edits) > 0 {
-		s.edits = append(s.edits, edit{end, end, fmt.Sprintf("; import _capsizeCover %q", copies.Prefix+coverPackage)})
+		s.edits = append(s.edits, edit{end, end, fmt.Sprintf("; import _capsizeCover %q", protocol.CopyPrefix+coverPackage)})
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // Options connect the copy with the simulation.
@@ -47,7 +47,7 @@ const NumberSuffix = "_capsizeNumber"
 
 // prefix precedes the import paths of the copies. Each helper has copies of its own, because its module can have other
 // versions of the same packages.
-func (o *Options) prefix() string { return copies.Prefix + o.subdirectory() }
+func (o *Options) prefix() string { return protocol.CopyPrefix + o.subdirectory() }
 
 func (o *Options) subdirectory() string {
 	if o.Helper == "" {
@@ -71,7 +71,7 @@ type copier struct {
 	covering
 }
 
-// Write writes the copies below a directory, as the module [copies.Prefix].
+// Write writes the copies below a directory, as the module [protocol.CopyPrefix].
 // It returns the import path of the main package.
 func (p *Program) Write(dir string, o Options) (main string, err error) {
 	c := &copier{
@@ -263,7 +263,7 @@ func (c *copier) copy(pkg *checked, dir string) error {
 			fmt.Fprintf(&imports, "import _capsizeHelper%d %q\n", i, path)
 		}
 		if c.Cover {
-			fmt.Fprintf(&imports, "import _capsizeCover %q\n", copies.Prefix+coverPackage)
+			fmt.Fprintf(&imports, "import _capsizeCover %q\n", protocol.CopyPrefix+coverPackage)
 		}
 		head, tail = c.entryPoint(pkg.listed, own)
 	}
@@ -289,7 +289,7 @@ func (c *copier) numberConstants(pkg *checked) string {
 // entryPoint returns what a main package gets before and after the rest of its initFile. init is its number there.
 func (c *copier) entryPoint(pkg *listed, init int) (head, tail string) {
 	variables := 2*max(c.counts[0], c.counts[1]) + 2
-	arguments := fmt.Sprintf("%d, func() { CapsizeInit%d(); %s() }", variables, init, copies.RenamedMain)
+	arguments := fmt.Sprintf("%d, func() { CapsizeInit%d(); %s() }", variables, init, protocol.RenamedMain)
 	if c.Helper != "" {
 		return "", fmt.Sprintf("func CapsizeAdd() { _capsizeSimulator.AddHelper(%q, %s) }\n", c.Helper, arguments)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // copyOf writes a module, and returns the copy of its main.go.
@@ -48,7 +48,7 @@ func TestOnlyUsesOfPackageVariablesAreReplaced(t *testing.T) {
 	}
 	const x = "(*_capsize.CapsizeVar(&x, 3))"
 	for _, want := range []string{
-		"//go:build go1.23\n", "main.go:1\n//", `import "` + copies.Prefix + `other"`, "var x, a = 1, [2]int{}", "{x: " + x + "}",
+		"//go:build go1.23\n", "main.go:1\n//", `import "` + protocol.CopyPrefix + `other"`, "var x, a = 1, [2]int{}", "{x: " + x + "}",
 		"{" + x + ": len(a)}", "x := (*_capsize.CapsizeVar(&other.V, 2))\r\n_ = x\r\n", "{ " + x + " = 1 }",
 	} {
 		if !strings.Contains(text, want) {

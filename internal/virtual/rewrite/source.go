@@ -14,7 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 // source is a file that is being rewritten. Edits replace bytes within a line, so that lines keep their numbers.
@@ -153,7 +153,7 @@ func (s *source) write(path string, pkg *listed) error {
 		if f, ok := declaration.(*ast.FuncDecl); ok && f.Body != nil {
 			s.edits = append(s.edits, s.uses(f.Body)...)
 			if pkg.Name == "main" && f.Recv == nil && f.Name.Name == "main" {
-				s.edits = append(s.edits, edit{f.Name.Pos(), f.Name.End(), copies.RenamedMain})
+				s.edits = append(s.edits, edit{f.Name.Pos(), f.Name.End(), protocol.RenamedMain})
 			}
 		}
 	}

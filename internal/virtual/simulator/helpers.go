@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
-	"github.com/capsize-raft/capsize/internal/systems/helper"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 )
 
@@ -52,15 +52,15 @@ type runningHelper struct {
 // succeeded is the status of a helper that has exited with 0.
 const succeeded = "exit status 0"
 
-var _ helper.Starter = (*hosts)(nil) // the adapter finds the method by a type assertion
+var _ command.HelperStarter = (*hosts)(nil) // the adapter finds the method by a type assertion
 
-// StartHelper implements [helper.Starter].
-func (h *hosts) StartHelper(c helper.Command) (*helper.Process, error) {
+// StartHelper implements [command.HelperStarter].
+func (h *hosts) StartHelper(c command.HelperCommand) (*command.HelperProcess, error) {
 	return h.helpers.start(h.helpers.clients, c, os.Environ())
 }
 
 // start starts a helper on a host.
-func (h *helpers) start(host *kernel.Host, c helper.Command, env []string) (*helper.Process, error) {
+func (h *helpers) start(host *kernel.Host, c command.HelperCommand, env []string) (*command.HelperProcess, error) {
 	defer hooks.Leave().Enter()
 	name := filepath.Base(c.Argv[0])
 	program, linked := h.programs[name]
@@ -68,7 +68,7 @@ func (h *helpers) start(host *kernel.Host, c helper.Command, env []string) (*hel
 		return nil, fmt.Errorf("the key packages of the system file has no Go package for %s", name)
 	}
 	running := &runningHelper{status: make(chan string, 1)}
-	process := &helper.Process{Kill: func() { h.kill(running) }, Wait: func() string { return <-running.status }}
+	process := &command.HelperProcess{Kill: func() { h.kill(running) }, Wait: func() string { return <-running.status }}
 	running.stdin, process.Stdin = io.Pipe()
 	process.Stdout, running.stdout = io.Pipe()
 	h.mu.Lock()
@@ -139,7 +139,7 @@ func (h *hosts) output(ctx context.Context, node string, argv []string) (string,
 		return "", fmt.Errorf("%s on %s: the node is down", argv[0], node)
 	}
 	var printed, complained commandOutput
-	process, err := h.helpers.start(host, helper.Command{Argv: argv, Stderr: &complained}, h.nodes[node].env)
+	process, err := h.helpers.start(host, command.HelperCommand{Argv: argv, Stderr: &complained}, h.nodes[node].env)
 	if err != nil {
 		return "", err
 	}

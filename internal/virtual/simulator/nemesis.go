@@ -17,8 +17,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/run/phases"
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 )
 
 func (t *test) forFaults() faults.Cluster {
@@ -107,7 +107,7 @@ func (n *node) dumpIfAsked() bool {
 		return false
 	}
 	n.log.Print("SIGQUIT: quit")
-	for stack := range strings.SplitSeq(copies.RestoreNames(hooks.Stacks()), "\n\n") {
+	for stack := range strings.SplitSeq(protocol.RestoreNames(hooks.Stacks()), "\n\n") {
 		if header, _, _ := strings.Cut(stack, "\n"); strings.Contains(header, ", node "+n.name+"]") {
 			for line := range strings.SplitSeq("\n"+stack, "\n") {
 				n.log.Print(line)

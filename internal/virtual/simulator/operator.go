@@ -18,7 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
+	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -113,7 +113,7 @@ func (t *test) lossesOf(nodes []string) (proof []string) {
 func (t *test) delaysOf(nodes []string) (proof []string) {
 	for _, node := range nodes {
 		if text := t.hosts.nodes[node].host.DescribeDelays(); text != "" {
-			proof = append(proof, node+": "+copies.OriginalPlaces(text))
+			proof = append(proof, node+": "+protocol.OriginalPlaces(text))
 		}
 	}
 	return proof

@@ -19,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/child"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -117,7 +116,7 @@ func (p *process) perform(t *test) error {
 // may be nil.
 func (p *process) watch(t *test) (stop func()) {
 	return p.watchdog.Watch(func(stall hooks.Stall) {
-		result := protocol.Result{Problem: strings.ReplaceAll(stall.Explanation, copies.Prefix, ""), Last: true}
+		result := protocol.Result{Problem: strings.ReplaceAll(stall.Explanation, protocol.CopyPrefix, ""), Last: true}
 		if t != nil {
 			result.HasHung = true
 			if slices.Contains(t.Nodes, stall.Process) {

@@ -31,7 +31,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/simulation/faults"
 	"github.com/capsize-raft/capsize/internal/simulation/network"
 	"github.com/capsize-raft/capsize/internal/systems/command"
-	"github.com/capsize-raft/capsize/internal/virtual/copies"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 	"github.com/capsize-raft/capsize/internal/virtual/protocol"
@@ -232,7 +231,7 @@ func (t *test) keepStacks() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.result.Stacks == "" {
-		t.result.Stacks = strings.ReplaceAll(hooks.Stacks(), copies.Prefix, "")
+		t.result.Stacks = strings.ReplaceAll(hooks.Stacks(), protocol.CopyPrefix, "")
 	}
 }
 

@@ -9,8 +9,6 @@ import (
 	"github.com/google/nftables"
 	"github.com/google/nftables/expr"
 	"github.com/google/nftables/xt"
-
-	"github.com/capsize-raft/capsize/internal/nemesis/agent/tables"
 )
 
 const (
@@ -24,12 +22,12 @@ const (
 type rules struct {
 	how   string
 	table *nftables.Table
-	conn  *tables.Conn
+	conn  *TableConn
 	// leftover is the name of the table if the socket does not own it. Without a reader the queue is bypassed.
 	leftover string
 }
 
-func (r *rules) set(family tables.Family) *nftables.Set {
+func (r *rules) set(family Family) *nftables.Set {
 	return &nftables.Set{Table: r.table, Name: "shaped" + family.Suffix, KeyType: family.Key}
 }
 
@@ -60,7 +58,7 @@ func newRules(name string, number uint16) (*rules, error) {
 }
 
 func (r *rules) make(to expr.Any) (err error) {
-	r.conn, err = tables.Open()
+	r.conn, err = OpenTables()
 	if err != nil {
 		return err
 	}
@@ -75,7 +73,7 @@ func (r *rules) make(to expr.Any) (err error) {
 		r.leftover = r.table.Name
 	}
 	chain := r.conn.AddFilterChain(r.table, "input", nftables.ChainHookInput, priority)
-	for _, family := range tables.Families {
+	for _, family := range Families {
 		set := r.set(family)
 		if err := r.conn.AddSet(set, nil); err != nil {
 			return err
@@ -98,7 +96,7 @@ func (r *rules) put(sources []netip.Addr) error {
 	if err := r.conn.RenewDeadline(); err != nil {
 		return err
 	}
-	for _, family := range tables.Families {
+	for _, family := range Families {
 		set := r.set(family)
 		r.conn.FlushSet(set)
 		if err := r.conn.AddAddresses(set, sources...); err != nil {
@@ -114,7 +112,7 @@ func (r *rules) close() error {
 		return nil
 	}
 	if r.leftover != "" {
-		return errors.Join(r.conn.CloseLasting(), tables.Remove(r.leftover))
+		return errors.Join(r.conn.CloseLasting(), RemoveTables(r.leftover))
 	}
 	return r.conn.CloseLasting()
 }

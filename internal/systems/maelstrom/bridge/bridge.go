@@ -26,7 +26,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/histories/messages"
-	"github.com/capsize-raft/capsize/internal/systems/maelstrom/services"
 )
 
 // Options describe the node and its peers.
@@ -228,7 +227,7 @@ func (b *Bridge) send(m message, line, numbered []byte, number int64) {
 		b.answer(m, line)
 		return
 	}
-	if slices.Contains(services.Names, m.Dest) {
+	if slices.Contains(ServiceNames, m.Dest) {
 		b.services.send(line)
 		return
 	}
