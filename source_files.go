@@ -12,7 +12,7 @@ import "embed"
 //go:embed cli/templates/github.tmpl cli/templates/gitlab.tmpl
 //go:embed cli/templates/client/client.py cli/templates/client/main.go
 //go:embed cli/templates/reference/faults.md.tmpl cli/templates/reference/parts.tmpl
-//go:embed clusters/action.go clusters/attach.go clusters/clusters.go clusters/grace.go clusters/members.go clusters/platform.go clusters/textfile.go
+//go:embed clusters/action.go clusters/attach.go clusters/clusters.go clusters/grace.go clusters/members.go clusters/platform.go clusters/subnets.go clusters/textfile.go
 //go:embed cmd/agent/main.go
 //go:embed cmd/checker/main.go
 //go:embed cmd/maelstrom-bridge/main.go
@@ -22,23 +22,17 @@ import "embed"
 //go:embed internal/base/announce/announce.go internal/base/announce/meter.go
 //go:embed internal/base/certs/certs.go
 //go:embed internal/base/child/child.go internal/base/child/leash.go internal/base/child/pipes.go
-//go:embed internal/base/chunks/chunks.go
-//go:embed internal/base/compression/compression.go
+//go:embed internal/base/compression/compression.go internal/base/compression/zstdframe.go
 //go:embed internal/base/files/checkout.go internal/base/files/checksum.go internal/base/files/files.go internal/base/files/linereader.go internal/base/files/paths.go
-//go:embed internal/base/gaps/gaps.go
-//go:embed internal/base/git/git.go
 //go:embed internal/base/gobuild/gobuild.go
-//go:embed internal/base/handover/handover.go internal/base/handover/handover_linux.go internal/base/handover/handover_other.go
 //go:embed internal/base/installs/checkout.go internal/base/installs/installs.go internal/base/installs/log.go internal/base/installs/times.go
 //go:embed internal/base/intmap/intmap.go
 //go:embed internal/base/lazy/lazy.go
-//go:embed internal/base/lists/lists.go internal/base/lists/rank.go internal/base/lists/union.go
-//go:embed internal/base/logfile/lines.go internal/base/logfile/logfile.go
-//go:embed internal/base/logtime/arrivals.go internal/base/logtime/logtime.go
+//go:embed internal/base/lists/chunks.go internal/base/lists/lists.go internal/base/lists/rank.go internal/base/lists/union.go
+//go:embed internal/base/logfile/arrivals.go internal/base/logfile/lines.go internal/base/logfile/logfile.go internal/base/logfile/logtime.go
 //go:embed internal/base/mask/files.go internal/base/mask/mask.go internal/base/mask/omit.go internal/base/mask/process.go internal/base/mask/refer.go
 //go:embed internal/base/memory/arrays.go internal/base/memory/arrays_linux.go internal/base/memory/arrays_other.go internal/base/memory/machine.go internal/base/memory/memory.go
-//go:embed internal/base/mistakes/mistakes.go internal/base/mistakes/templates.go
-//go:embed internal/base/owner/owner.go
+//go:embed internal/base/mistakes/gaps.go internal/base/mistakes/mistakes.go internal/base/mistakes/templates.go
 //go:embed internal/base/platform/inherit_other.go internal/base/platform/inherit_windows.go internal/base/platform/platform.go internal/base/platform/platform_other.go internal/base/platform/platform_unix.go internal/base/platform/slack_linux.go internal/base/platform/slack_other.go
 //go:embed internal/base/procstat/procstat.go
 //go:embed internal/base/progress/progress.go
@@ -49,17 +43,15 @@ import "embed"
 //go:embed internal/base/sizes/bytes.go internal/base/sizes/sizes.go
 //go:embed internal/base/userns/groups_linux.go internal/base/userns/userns.go internal/base/userns/userns_linux.go internal/base/userns/userns_other.go
 //go:embed internal/base/usertext/check.go internal/base/usertext/json.go internal/base/usertext/usertext.go
-//go:embed internal/base/wait/wait.go
+//go:embed internal/base/wait/each.go internal/base/wait/wait.go
 //go:embed internal/base/words/links.go internal/base/words/words.go
-//go:embed internal/base/workcopy/base.go internal/base/workcopy/branch.go internal/base/workcopy/diff.go internal/base/workcopy/head.go internal/base/workcopy/replace.go internal/base/workcopy/state.go internal/base/workcopy/workcopy.go
+//go:embed internal/base/workcopy/base.go internal/base/workcopy/branch.go internal/base/workcopy/diff.go internal/base/workcopy/git.go internal/base/workcopy/head.go internal/base/workcopy/replace.go internal/base/workcopy/state.go internal/base/workcopy/workcopy.go
 //go:embed internal/base/yamlfile/documents.go internal/base/yamlfile/fields.go internal/base/yamlfile/values.go internal/base/yamlfile/yamlfile.go
-//go:embed internal/base/zstdframe/zstdframe.go
 //go:embed internal/checkers/consensus/agreement.go internal/checkers/consensus/consensus.go internal/checkers/consensus/leaders.go internal/checkers/consensus/loglines.go internal/checkers/consensus/traces.go
 //go:embed internal/checkers/coverage/coverage.go internal/checkers/coverage/faults.go internal/checkers/coverage/integrity.go internal/checkers/coverage/silence.go internal/checkers/coverage/storage.go
 //go:embed internal/checkers/elements/elements.go
-//go:embed internal/checkers/exclusion/exclusion.go internal/checkers/exclusion/leases.go
+//go:embed internal/checkers/exclusion/exclusion.go internal/checkers/exclusion/fencing.go internal/checkers/exclusion/leases.go
 //go:embed internal/checkers/excuses/assumptions.go internal/checkers/excuses/emptynodes.go internal/checkers/excuses/excuses.go internal/checkers/excuses/known.go internal/checkers/excuses/outages.go internal/checkers/excuses/premises.go internal/checkers/excuses/stops.go
-//go:embed internal/checkers/fencing/fencing.go
 //go:embed internal/checkers/invariants/checkpoint.go internal/checkers/invariants/commits.go internal/checkers/invariants/conf.go internal/checkers/invariants/durability.go internal/checkers/invariants/elections.go internal/checkers/invariants/event.go internal/checkers/invariants/flat.go internal/checkers/invariants/groups.go internal/checkers/invariants/invariants.go internal/checkers/invariants/logs.go internal/checkers/invariants/membership.go internal/checkers/invariants/node.go internal/checkers/invariants/read.go internal/checkers/invariants/reads.go internal/checkers/invariants/report.go internal/checkers/invariants/snapshots.go internal/checkers/invariants/tla.go internal/checkers/invariants/tlaline.go internal/checkers/invariants/tlamember.go internal/checkers/invariants/tlasurvey.go internal/checkers/invariants/versions.go
 //go:embed internal/checkers/judging/groups.go internal/checkers/judging/judging.go
 //go:embed internal/checkers/kafka/cycles.go internal/checkers/kafka/final.go internal/checkers/kafka/kafka.go internal/checkers/kafka/orders.go internal/checkers/kafka/violations.go
@@ -68,11 +60,10 @@ import "embed"
 //go:embed internal/checkers/linearizability/ordered/counter.go internal/checkers/linearizability/ordered/grown.go internal/checkers/linearizability/ordered/list.go internal/checkers/linearizability/ordered/ordered.go internal/checkers/linearizability/ordered/queue.go internal/checkers/linearizability/ordered/queue_order.go internal/checkers/linearizability/ordered/set.go
 //go:embed internal/checkers/linearizability/registers/ambiguous.go internal/checkers/linearizability/registers/blocks.go internal/checkers/linearizability/registers/core.go internal/checkers/linearizability/registers/deletes.go internal/checkers/linearizability/registers/flights.go internal/checkers/linearizability/registers/order.go internal/checkers/linearizability/registers/rearrange.go internal/checkers/linearizability/registers/refused.go internal/checkers/linearizability/registers/registers.go internal/checkers/linearizability/registers/replay.go internal/checkers/linearizability/registers/stream.go internal/checkers/linearizability/registers/stream_state.go internal/checkers/linearizability/registers/values.go internal/checkers/linearizability/registers/zones.go
 //go:embed internal/checkers/linearizability/search/engine.go internal/checkers/linearizability/search/live.go internal/checkers/linearizability/search/model.go internal/checkers/linearizability/search/optional.go internal/checkers/linearizability/search/register.go internal/checkers/linearizability/search/search.go internal/checkers/linearizability/search/sequential.go internal/checkers/linearizability/search/sums.go internal/checkers/linearizability/search/sums_explain.go internal/checkers/linearizability/search/sums_floor.go internal/checkers/linearizability/search/sums_state.go internal/checkers/linearizability/search/table.go
-//go:embed internal/checkers/operations/errors.go internal/checkers/operations/operations.go internal/checkers/operations/revisions.go internal/checkers/operations/sessions.go internal/checkers/operations/source.go internal/checkers/operations/transactions.go
+//go:embed internal/checkers/operations/errors.go internal/checkers/operations/guarantees.go internal/checkers/operations/operations.go internal/checkers/operations/revisions.go internal/checkers/operations/sessions.go internal/checkers/operations/source.go internal/checkers/operations/transactions.go
 //go:embed internal/checkers/polygraph/graph.go internal/checkers/polygraph/parts.go internal/checkers/polygraph/polygraph.go internal/checkers/polygraph/premises.go internal/checkers/polygraph/problem.go internal/checkers/polygraph/register.go internal/checkers/polygraph/solver.go
 //go:embed internal/checkers/processes/assertions.go internal/checkers/processes/crashes.go internal/checkers/processes/dumps.go internal/checkers/processes/exits.go internal/checkers/processes/logcrashes.go internal/checkers/processes/logpatterns.go internal/checkers/processes/logs.go internal/checkers/processes/processes.go
 //go:embed internal/checkers/service/clientstarts.go internal/checkers/service/elections.go internal/checkers/service/liveness.go internal/checkers/service/probes.go internal/checkers/service/quorum.go internal/checkers/service/reach.go internal/checkers/service/service.go internal/checkers/service/serving.go internal/checkers/service/stored.go
-//go:embed internal/checkers/sessions/sessions.go
 //go:embed internal/checkers/statistics/availability.go internal/checkers/statistics/clocks.go internal/checkers/statistics/messages.go internal/checkers/statistics/readonly.go internal/checkers/statistics/statistics.go
 //go:embed internal/checkers/tracefile/text.go internal/checkers/tracefile/tracefile.go
 //go:embed internal/checkers/traces/fsyncs.go internal/checkers/traces/invariants.go internal/checkers/traces/livetraces.go internal/checkers/traces/observedtraces.go internal/checkers/traces/terms.go internal/checkers/traces/tracegaps.go internal/checkers/traces/traceorder.go internal/checkers/traces/traces.go
@@ -83,11 +74,10 @@ import "embed"
 //go:embed internal/clusters/kubernetes/clean.go internal/clusters/kubernetes/kubernetes.go internal/clusters/kubernetes/links.go internal/clusters/kubernetes/manifest.go internal/clusters/kubernetes/pods.go internal/clusters/kubernetes/readdress.go
 //go:embed internal/clusters/kubernetes/kubectl/kubectl.go internal/clusters/kubernetes/kubectl/loader.go internal/clusters/kubernetes/kubectl/manifest.go internal/clusters/kubernetes/kubectl/pods.go internal/clusters/kubernetes/kubectl/policy.go
 //go:embed internal/clusters/local/attach.go internal/clusters/local/clean.go internal/clusters/local/host.go internal/clusters/local/local.go internal/clusters/local/names.go internal/clusters/local/namespaces.go internal/clusters/local/ports.go internal/clusters/local/programs.go internal/clusters/local/subnet.go internal/clusters/local/supervised.go
-//go:embed internal/clusters/remains/remains.go
+//go:embed internal/clusters/remains/owner.go internal/clusters/remains/remains.go
 //go:embed internal/clusters/scratch/cache.go internal/clusters/scratch/scratch.go
 //go:embed internal/clusters/ssh/acknowledge_linux.go internal/clusters/ssh/acknowledge_other.go internal/clusters/ssh/addresses.go internal/clusters/ssh/attach.go internal/clusters/ssh/clean.go internal/clusters/ssh/condition.go internal/clusters/ssh/connection.go internal/clusters/ssh/files.go internal/clusters/ssh/gateway.go internal/clusters/ssh/host.go internal/clusters/ssh/inspect.sh internal/clusters/ssh/login.go internal/clusters/ssh/machine.go internal/clusters/ssh/network.go internal/clusters/ssh/network.pl internal/clusters/ssh/options.go internal/clusters/ssh/platform.go internal/clusters/ssh/preflight.go internal/clusters/ssh/script.go internal/clusters/ssh/ssh.go internal/clusters/ssh/stream.go
 //go:embed internal/clusters/ssh/openssh/keys.go internal/clusters/ssh/openssh/knownhosts.go internal/clusters/ssh/openssh/openssh.go internal/clusters/ssh/openssh/passphrase.go
-//go:embed internal/clusters/subnets/subnets.go
 //go:embed internal/clusters/tunnel/tunnel.go
 //go:embed internal/commands/bisect/background.go internal/commands/bisect/bisect.go internal/commands/bisect/build.go internal/commands/bisect/cargo.go internal/commands/bisect/conclude.go internal/commands/bisect/failure.go internal/commands/bisect/history.go internal/commands/bisect/model.go internal/commands/bisect/search.go internal/commands/bisect/systemfile.go internal/commands/bisect/tally.go internal/commands/bisect/tester.go internal/commands/bisect/worktree.go
 //go:embed internal/commands/compare/compare.go internal/commands/compare/plans.go internal/commands/compare/save.go
@@ -107,13 +97,10 @@ import "embed"
 //go:embed internal/deploy/abilities.go internal/deploy/assertions.go internal/deploy/busy.go internal/deploy/clean.go internal/deploy/custom.go internal/deploy/deploy.go internal/deploy/emergency.go internal/deploy/execute.go internal/deploy/install.go internal/deploy/known.go internal/deploy/leftovers.go internal/deploy/livecheck.go internal/deploy/liveexits.go internal/deploy/livenodes.go internal/deploy/logs.go internal/deploy/lost.go internal/deploy/mounts.go internal/deploy/pods.go internal/deploy/private.go internal/deploy/progress.go internal/deploy/releases.go internal/deploy/script.go internal/deploy/sharedagent.go internal/deploy/sharedclock.go internal/deploy/stacks.go internal/deploy/start.go internal/deploy/takedown.go internal/deploy/trials.go internal/deploy/unsupervised.go internal/deploy/version.go
 //go:embed internal/deploy/build/build.go internal/deploy/build/modules.txtar internal/deploy/build/pinned.go internal/deploy/build/platforms.go internal/deploy/build/programs.go internal/deploy/build/source.go
 //go:embed internal/faults/damage/choose.go internal/faults/damage/damage.go
-//go:embed internal/faults/diskrules/diskrules.go
-//go:embed internal/faults/faultspec/errors.go internal/faults/faultspec/faultspec.go internal/faults/faultspec/garble.go internal/faults/faultspec/lifecycle.go internal/faults/faultspec/packets.go internal/faults/faultspec/probes.go internal/faults/faultspec/simulated.go
+//go:embed internal/faults/faultspec/diskrules.go internal/faults/faultspec/errors.go internal/faults/faultspec/faultspec.go internal/faults/faultspec/garble.go internal/faults/faultspec/hang.go internal/faults/faultspec/lifecycle.go internal/faults/faultspec/packets.go internal/faults/faultspec/probes.go internal/faults/faultspec/simulated.go internal/faults/faultspec/stall.go
 //go:embed internal/faults/journal/files.go internal/faults/journal/journal.go internal/faults/journal/strict.go
-//go:embed internal/faults/stall/hang.go internal/faults/stall/stall.go
 //go:embed internal/findings/demands/catalog.go internal/findings/demands/demands.go
-//go:embed internal/findings/doubts/answers.go internal/findings/doubts/assumed.go internal/findings/doubts/doubts.go internal/findings/doubts/files.go internal/findings/doubts/mistakes.go internal/findings/doubts/quorums.go
-//go:embed internal/findings/grounds/grounds.go
+//go:embed internal/findings/grounds/answers.go internal/findings/grounds/assumed.go internal/findings/grounds/doubts.go internal/findings/grounds/files.go internal/findings/grounds/grounds.go internal/findings/grounds/mistakes.go internal/findings/grounds/quorums.go
 //go:embed internal/findings/known/conditions.go internal/findings/known/known.go internal/findings/known/occurrence.go internal/findings/known/suggest.go
 //go:embed internal/findings/known/shipped/dragonboat.yaml internal/findings/known/shipped/etcd-raft.yaml internal/findings/known/shipped/etcd.yaml internal/findings/known/shipped/hashicorp-raft.yaml internal/findings/known/shipped/nats.yaml internal/findings/known/shipped/shipped.go
 //go:embed internal/foreign/historyfile/completions.go internal/foreign/historyfile/cut.go internal/foreign/historyfile/digest.go internal/foreign/historyfile/export.go internal/foreign/historyfile/file.go internal/foreign/historyfile/final.go internal/foreign/historyfile/historyfile.go internal/foreign/historyfile/infer.go internal/foreign/historyfile/initial.go internal/foreign/historyfile/judge.go internal/foreign/historyfile/locks.go internal/foreign/historyfile/maelstrom.go internal/foreign/historyfile/prelude.go internal/foreign/historyfile/quoted.go internal/foreign/historyfile/results.go internal/foreign/historyfile/spool.go internal/foreign/historyfile/timing.go
@@ -126,7 +113,6 @@ import "embed"
 //go:embed internal/histories/reading/reading.go
 //go:embed internal/instrument/edit/build.go internal/instrument/edit/edit.go internal/instrument/edit/patch.go internal/instrument/edit/place.go internal/instrument/edit/source.go
 //go:embed internal/instrument/follow/align.go internal/instrument/follow/declarations.go internal/instrument/follow/follow.go internal/instrument/follow/places.go internal/instrument/follow/steps.go internal/instrument/follow/substructs.go internal/instrument/follow/variables.go internal/instrument/follow/words.go
-//go:embed internal/instrument/hooklog/failures.go internal/instrument/hooklog/hooklog.go
 //go:embed internal/instrument/hooks/hooks.go internal/instrument/hooks/mutex.go internal/instrument/hooks/origins.go internal/instrument/hooks/selftest.go internal/instrument/hooks/stacks.go internal/instrument/hooks/watch.go
 //go:embed internal/instrument/openbugs/openbugs.go internal/instrument/openbugs/packages.go
 //go:embed internal/instrument/openbugs/_hooks/bbolt.go internal/instrument/openbugs/_hooks/breaker.go internal/instrument/openbugs/_hooks/dragonboat.go internal/instrument/openbugs/_hooks/etcdlog.go internal/instrument/openbugs/_hooks/etcdraft.go internal/instrument/openbugs/_hooks/hashicorp.go internal/instrument/openbugs/_hooks/report.go
@@ -162,7 +148,7 @@ import "embed"
 //go:embed internal/lockstep/job/job.go
 //go:embed internal/lockstep/supervisor/blocked.go internal/lockstep/supervisor/calls.go internal/lockstep/supervisor/clocks.go internal/lockstep/supervisor/costs.go internal/lockstep/supervisor/counter.go internal/lockstep/supervisor/delays.go internal/lockstep/supervisor/files.go internal/lockstep/supervisor/filetimes.go internal/lockstep/supervisor/futex.go internal/lockstep/supervisor/heaps.go internal/lockstep/supervisor/inspect.go internal/lockstep/supervisor/logs.go internal/lockstep/supervisor/machine.go internal/lockstep/supervisor/network.go internal/lockstep/supervisor/options.go internal/lockstep/supervisor/paths.go internal/lockstep/supervisor/pauses.go internal/lockstep/supervisor/polls.go internal/lockstep/supervisor/ports.go internal/lockstep/supervisor/process.go internal/lockstep/supervisor/program.go internal/lockstep/supervisor/progress.go internal/lockstep/supervisor/refusals.go internal/lockstep/supervisor/signalfiles.go internal/lockstep/supervisor/signals.go internal/lockstep/supervisor/spins.go internal/lockstep/supervisor/start.go internal/lockstep/supervisor/status.go internal/lockstep/supervisor/steps.go internal/lockstep/supervisor/supervisor.go internal/lockstep/supervisor/thread.go internal/lockstep/supervisor/timers.go internal/lockstep/supervisor/transfers.go internal/lockstep/supervisor/traps.go
 //go:embed internal/lockstep/tracee/counter.go internal/lockstep/tracee/patch.go internal/lockstep/tracee/procfs.go internal/lockstep/tracee/sockets.go internal/lockstep/tracee/steps.go internal/lockstep/tracee/tracee.go internal/lockstep/tracee/vdso.go
-//go:embed internal/nemesis/agent/addresses.go internal/nemesis/agent/agent.go internal/nemesis/agent/barrier.go internal/nemesis/agent/clock_tool.go internal/nemesis/agent/commands.go internal/nemesis/agent/container.go internal/nemesis/agent/damage.go internal/nemesis/agent/decode.go internal/nemesis/agent/deposits.go internal/nemesis/agent/disk_tool.go internal/nemesis/agent/dying.go internal/nemesis/agent/files.go internal/nemesis/agent/filter_linux.go internal/nemesis/agent/filter_rules_linux.go internal/nemesis/agent/guardian_linux.go internal/nemesis/agent/handlers.go internal/nemesis/agent/host_clock.go internal/nemesis/agent/host_clock_linux.go internal/nemesis/agent/host_clock_other.go internal/nemesis/agent/journal.go internal/nemesis/agent/keys.go internal/nemesis/agent/knock_linux.go internal/nemesis/agent/limits_tool.go internal/nemesis/agent/lines.go internal/nemesis/agent/packets_tool.go internal/nemesis/agent/probes.go internal/nemesis/agent/probes_send.go internal/nemesis/agent/process_linux.go internal/nemesis/agent/process_other.go internal/nemesis/agent/protocol.go internal/nemesis/agent/reset.go internal/nemesis/agent/shared_linux.go internal/nemesis/agent/storage.go internal/nemesis/agent/storage_reads_linux.go internal/nemesis/agent/storage_reads_other.go internal/nemesis/agent/storage_tracker.go internal/nemesis/agent/supervisor.go internal/nemesis/agent/textfiles.go internal/nemesis/agent/tools.go
+//go:embed internal/nemesis/agent/addresses.go internal/nemesis/agent/agent.go internal/nemesis/agent/barrier.go internal/nemesis/agent/clock_tool.go internal/nemesis/agent/commands.go internal/nemesis/agent/container.go internal/nemesis/agent/damage.go internal/nemesis/agent/decode.go internal/nemesis/agent/deposits.go internal/nemesis/agent/disk_tool.go internal/nemesis/agent/dying.go internal/nemesis/agent/files.go internal/nemesis/agent/filter_linux.go internal/nemesis/agent/filter_rules_linux.go internal/nemesis/agent/guardian_linux.go internal/nemesis/agent/handlers.go internal/nemesis/agent/handover.go internal/nemesis/agent/handover_linux.go internal/nemesis/agent/handover_other.go internal/nemesis/agent/host_clock.go internal/nemesis/agent/host_clock_linux.go internal/nemesis/agent/host_clock_other.go internal/nemesis/agent/journal.go internal/nemesis/agent/keys.go internal/nemesis/agent/knock_linux.go internal/nemesis/agent/limits_tool.go internal/nemesis/agent/lines.go internal/nemesis/agent/packets_tool.go internal/nemesis/agent/probes.go internal/nemesis/agent/probes_send.go internal/nemesis/agent/process_linux.go internal/nemesis/agent/process_other.go internal/nemesis/agent/protocol.go internal/nemesis/agent/reset.go internal/nemesis/agent/shared_linux.go internal/nemesis/agent/storage.go internal/nemesis/agent/storage_reads_linux.go internal/nemesis/agent/storage_reads_other.go internal/nemesis/agent/storage_tracker.go internal/nemesis/agent/supervisor.go internal/nemesis/agent/textfiles.go internal/nemesis/agent/tools.go
 //go:embed internal/nemesis/agent/clock/clock.go internal/nemesis/agent/clock/clock_linux.go internal/nemesis/agent/clock/clock_other.go internal/nemesis/agent/clock/poke_linux.go internal/nemesis/agent/clock/regs_linux_amd64.go internal/nemesis/agent/clock/regs_linux_arm64.go internal/nemesis/agent/clock/relocate.go internal/nemesis/agent/clock/stop_linux.go internal/nemesis/agent/clock/supervised_linux.go internal/nemesis/agent/clock/vdso.go
 //go:embed internal/nemesis/agent/clock/hooks/amd64.bin internal/nemesis/agent/clock/hooks/arm64.bin
 //go:embed internal/nemesis/agent/disk/commits_linux.go internal/nemesis/agent/disk/disk.go internal/nemesis/agent/disk/disk_other.go internal/nemesis/agent/disk/file_linux.go internal/nemesis/agent/disk/keys_linux.go internal/nemesis/agent/disk/mount_linux.go internal/nemesis/agent/disk/names_linux.go internal/nemesis/agent/disk/powerfail_linux.go internal/nemesis/agent/disk/protocol.go internal/nemesis/agent/disk/record_linux.go internal/nemesis/agent/disk/renames_linux.go internal/nemesis/agent/disk/rules_linux.go internal/nemesis/agent/disk/server_linux.go internal/nemesis/agent/disk/tree_linux.go internal/nemesis/agent/disk/undo_linux.go internal/nemesis/agent/disk/writeback_linux.go
@@ -181,15 +167,11 @@ import "embed"
 //go:embed internal/nodes/answers/answers.go internal/nodes/answers/lost.go internal/nodes/answers/received.go internal/nodes/answers/status.go
 //go:embed internal/nodes/attached/attached.go internal/nodes/attached/id.go
 //go:embed internal/nodes/crashes/assertions.go internal/nodes/crashes/connections.go internal/nodes/crashes/crashes.go internal/nodes/crashes/earlier.go internal/nodes/crashes/erlang.go internal/nodes/crashes/excerpt.go internal/nodes/crashes/harmless.go internal/nodes/crashes/messages.go internal/nodes/crashes/reasons.go internal/nodes/crashes/runtimes.go internal/nodes/crashes/scanner.go internal/nodes/crashes/starts.go internal/nodes/crashes/tail.go internal/nodes/crashes/transcript.go internal/nodes/crashes/vocabulary.go
-//go:embed internal/nodes/each/each.go
-//go:embed internal/nodes/fixedpaths/fixedpaths.go
+//go:embed internal/nodes/declared/fixedpaths.go internal/nodes/declared/requests.go internal/nodes/declared/traits.go
 //go:embed internal/nodes/keyscan/directory.go internal/nodes/keyscan/directory_linux.go internal/nodes/keyscan/directory_other.go internal/nodes/keyscan/encodings.go internal/nodes/keyscan/file.go internal/nodes/keyscan/keys.go internal/nodes/keyscan/keyscan.go internal/nodes/keyscan/looks.go internal/nodes/keyscan/readykey.go
-//go:embed internal/nodes/loglines/loglines.go internal/nodes/loglines/snapshots.go internal/nodes/loglines/words.go
+//go:embed internal/nodes/loglines/hookfailures.go internal/nodes/loglines/hooklog.go internal/nodes/loglines/loglines.go internal/nodes/loglines/peerlog.go internal/nodes/loglines/snapshots.go internal/nodes/loglines/words.go
 //go:embed internal/nodes/payload/payload.go
-//go:embed internal/nodes/peerlog/peerlog.go
-//go:embed internal/nodes/requests/requests.go
 //go:embed internal/nodes/startup/startup.go
-//go:embed internal/nodes/traits/traits.go
 //go:embed internal/plans/faults.go internal/plans/file.go internal/plans/given.go internal/plans/known.go internal/plans/options.go internal/plans/plans.go internal/plans/releases.go internal/plans/usage.go
 //go:embed internal/plans/plankey/plankey.go internal/plans/plankey/table.go
 //go:embed internal/programs/namespace_linux.go internal/programs/namespace_other.go internal/programs/programs.go

@@ -20,9 +20,9 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Verdict is the decision of a checker. Its values are ordered by severity: see [Worse].
@@ -66,7 +66,7 @@ type Run struct {
 	// Breaches has the faults that have broken an assumption of Raft, in order of time.
 	Breaches []BrokenAssumption
 	// Traits is what the system file says about the behaviour of the nodes.
-	Traits traits.Declared
+	Traits declared.Traits
 	// Unobserved has the invariants for which the traces have too little, because hooks in the Raft library are lost.
 	Unobserved []invariants.Invariant
 	// Checksums is true if the system promises to detect damaged files and messages.
@@ -94,7 +94,7 @@ type Run struct {
 	// SetupFailed is true if every node that was started exited in the same way before the cluster had served.
 	SetupFailed bool
 	// Doubts are what else may explain a violation. The table of excuses has a row for each kind.
-	Doubts []doubts.Doubt
+	Doubts []grounds.Doubt
 	// RefutedByTraces names the checkers that infer from polls what the complete traces of the run show to be false.
 	RefutedByTraces []string
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -71,7 +71,7 @@ func loadForTrial(path string) (*command.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
-	return command.Parse(path, []byte(gaps.WithExamples(string(text))), filepath.Dir(path))
+	return command.Parse(path, []byte(mistakes.WithExamples(string(text))), filepath.Dir(path))
 }
 
 // describeDraft prints what was left out of a draft, its gaps, and the next command.

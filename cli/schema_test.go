@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
@@ -93,7 +93,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 			rest, _ := fs.ReadFile(checkout, shared) // without it the file is invalid
 			text = append(text, rest...)
 		}
-		text = []byte(gaps.WithExamples(string(text)))
+		text = []byte(mistakes.WithExamples(string(text)))
 		if kind := kindOf(text); kind != "" {
 			seen[kind]++
 			if err := validate(kind, text); err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
@@ -82,7 +82,7 @@ func (o RunOptions) controlGuesses(ctx context.Context, plan Plan, test RunResul
 		answer(RunOptions{Session: o.Session, OmitFailovers: true}, same)
 	}
 	if len(ofPairs) > 0 {
-		plan.Workload = requests.Pairs
+		plan.Workload = declared.Pairs
 		plan.TimeLimit = controlTimeLimit
 		answer(RunOptions{Session: o.Session, questions: &ofPairs}, plan)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/lockstep"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -181,10 +181,10 @@ func TestUnderTheSupervisorEachLogLineHasItsExactTime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	arrivals := logtime.LoadArrivals(path)
+	arrivals := logfile.LoadArrivals(path)
 	var offset, lines int64
 	for line := range bytes.Lines(log) {
-		at := slices.IndexFunc(arrivals, func(a logtime.Arrival) bool { return a.End > offset })
+		at := slices.IndexFunc(arrivals, func(a logfile.Arrival) bool { return a.End > offset })
 		offset += int64(len(line))
 		var own int64
 		if _, err := fmt.Sscan(string(line), &own); err != nil {

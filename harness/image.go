@@ -3,7 +3,7 @@ package harness
 import (
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // DefaultCluster returns the cluster for a user who has chosen none: "docker" if the system is an image, and "netns" if
@@ -12,7 +12,7 @@ func DefaultCluster(p *Plan) string {
 	if fileDefaults(p).Image != "" {
 		return "docker"
 	}
-	if fileDefaults(p).Traits.Promises(traits.UnresolvedNames) { // local nodes have no names
+	if fileDefaults(p).Traits.Promises(declared.UnresolvedNames) { // local nodes have no names
 		return "netns"
 	}
 	return DefaultPlan().Cluster

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -20,7 +20,7 @@ func checkoutWith(t *testing.T, names ...string) string {
 	root := workcopy.Locate("", t.TempDir())
 	for _, name := range names {
 		path := filepath.Join(root, name)
-		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(gaps.WithExamples(command.MarkedStarter(path, ""))), 0o644))
+		err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(mistakes.WithExamples(command.MarkedStarter(path, ""))), 0o644))
 		if err != nil {
 			t.Fatal(err)
 		}

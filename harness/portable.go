@@ -10,7 +10,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
@@ -152,7 +151,7 @@ const gitTimeout = 2 * time.Second
 
 // commitOf returns the commit of the Git repository with a directory; "" if there is none, or if ctx ends first.
 func commitOf(ctx context.Context, dir string) string {
-	describe := git.Client{Dir: dir}.Command(ctx, "describe", "--always", "--abbrev=12", "--exclude=*",
+	describe := workcopy.Git{Dir: dir}.Command(ctx, "describe", "--always", "--abbrev=12", "--exclude=*",
 		"--dirty= with changes")
 	describe.Cancel = func() error { return describe.Process.Signal(os.Interrupt) } // a kill would leave index.lock
 	describe.WaitDelay = gitTimeout

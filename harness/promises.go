@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -80,11 +80,11 @@ func (p *resolvedPlan) electionLimits() *service.Elections {
 const fewestManagedVoters = 3
 
 // declaredTraits returns how the Raft of the system behaves. Only a system file can leave open who changes the members.
-func (p *resolvedPlan) declaredTraits() traits.Declared {
+func (p *resolvedPlan) declaredTraits() declared.Traits {
 	if p.HasSystemFile() {
 		return p.system.file.Traits
 	}
-	declared := traits.Declared{ManagesMembers: new(false)}
+	declared := declared.Traits{ManagesMembers: new(false)}
 	if hasOwnProgram(&p.Plan) {
 		declared.Survives = p.system.survives
 	}
@@ -96,7 +96,7 @@ func (p *resolvedPlan) withPromise(step schedule.Step) schedule.Step {
 	wipes := schedule.Planned{Fault: step.Fault, Params: step.Params}.WipesData()
 	several := []string{schedule.Minority, schedule.Majority, schedule.All}
 	isOnOne := !slices.Contains(several, step.Target) && !strings.Contains(step.Target, ",")
-	if wipes && isOnOne && p.Nodes >= 3 && p.declaredTraits().Promises(traits.EmptyNode) {
+	if wipes && isOnOne && p.Nodes >= 3 && p.declaredTraits().Promises(declared.EmptyNode) {
 		params := map[string]string{faultspec.Rejoin: faultspec.RejoinRequired}
 		maps.Copy(params, step.Params)
 		step.Params = params

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
 	original := filepath.Join(t.TempDir(), "mine.yaml")
-	text := gaps.WithExamples(command.MarkedStarter(original, ""))
+	text := mistakes.WithExamples(command.MarkedStarter(original, ""))
 	if err := os.WriteFile(original, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +39,7 @@ func TestARepetitionSaysThatTheSystemFileHasChanged(t *testing.T) {
 func TestAFileWhoseNodesAllNeverLeadGetsAWarning(t *testing.T) {
 	plan := DefaultPlan()
 	plan.SystemFile = filepath.Join(t.TempDir(), "mine.yaml")
-	text := gaps.WithExamples(command.MarkedStarter(plan.SystemFile, "")) + "never-lead: [n1, n2, n3]\n"
+	text := mistakes.WithExamples(command.MarkedStarter(plan.SystemFile, "")) + "never-lead: [n1, n2, n3]\n"
 	if err := os.WriteFile(plan.SystemFile, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/programs"
@@ -50,7 +50,7 @@ var systemsByName = newRegistry("system", map[string]System{
 		Source: referenceSource, Simulated: raftnode.Simulated,
 		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
 		survives: []string{
-			traits.LateNode, traits.EarlyPartition, traits.EarlyCrash, traits.UnresolvedNames, traits.InterruptedChange,
+			declared.LateNode, declared.EarlyPartition, declared.EarlyCrash, declared.UnresolvedNames, declared.InterruptedChange,
 		},
 	},
 
@@ -63,7 +63,7 @@ var systemsByName = newRegistry("system", map[string]System{
 		fixedSettings: func(p *Plan) []string { return etcdOptions(p).FixedSettings() },
 		maxValueSize:  700 << 10, // a request has at most 1.5 MiB, and a compare-and-swap has two values
 
-		hasWorkingCopies: true, survives: []string{traits.LateNode, traits.EarlyPartition},
+		hasWorkingCopies: true, survives: []string{declared.LateNode, declared.EarlyPartition},
 	},
 	"nats": {
 		Client: always(nats.Client()), Version: versionOf(nats.Module), build: makeNATS, ServeWithin: slowElection,
@@ -253,7 +253,7 @@ func librarySystem(l library.Library, simulated systems.Simulated) System {
 		Module: l.Module, ServeWithin: slowElection, Vary: varyLibrary(l), habits: l.AllHabits(),
 		Groups:    func(p *Plan) (systems.Groups, error) { return l.Groups(p.Groups), nil },
 		build:     makeLibrary(l),
-		Simulated: simulated, survives: []string{traits.LateNode, traits.EarlyPartition, traits.InterruptedChange},
+		Simulated: simulated, survives: []string{declared.LateNode, declared.EarlyPartition, declared.InterruptedChange},
 		Source: func(ctx context.Context, version string) (systems.Source, error) {
 			root, err := build.SourceRoot()
 			if err != nil {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/capsize-raft/capsize/internal/base/chunks"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // Value is the argument or the result of an operation: nothing, an integer, a list of integers, or a
@@ -51,9 +51,9 @@ func Micros(list ...Micro) Value {
 
 // valueMemory has the memory for the values that a reader makes, because an allocation for each would be slow.
 type valueMemory struct {
-	lists chunks.Of[int64]
-	steps chunks.Of[Micro]
-	heads chunks.Of[[]Micro]
+	lists lists.Chunks[int64]
+	steps lists.Chunks[Micro]
+	heads lists.Chunks[[]Micro]
 }
 
 // micros returns a Value with n zero micro-operations, where n is positive.

@@ -8,10 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // changeClock changes the clocks that a process reads, and no others.
@@ -101,7 +99,7 @@ func strobeClock(
 	for back := true; wait.Sleep(ctx, p.Params.Duration("period")/2); back = !back {
 		jumps++
 		uncut, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit)
-		err := each.Do(p.Nodes, func(node string) error { return move(uncut, node, jumps, back) })
+		err := wait.ForEach(p.Nodes, func(node string) error { return move(uncut, node, jumps, back) })
 		cancel()
 		if err != nil {
 			return nil, err
@@ -141,7 +139,7 @@ func (changeClock) Heal(ctx context.Context, i *Injector, p Planned) (Proof, err
 		layers.Lock()
 		defer layers.Unlock()
 		reply, err := layers.remove(ctx, p.ID)
-		if errors.Is(err, stall.ErrEnded) {
+		if errors.Is(err, faultspec.ErrEnded) {
 			return node + ": nothing to heal, the process has ended", nil
 		}
 		if err != nil {

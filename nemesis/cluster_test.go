@@ -33,7 +33,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -387,7 +386,7 @@ func newFixture(t testing.TB, n int, change ...func(*testCluster)) *fixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(f.close)
-	err = each.Do(cluster.nodes, func(node string) error {
+	err = wait.ForEach(cluster.nodes, func(node string) error {
 		if err := f.controller.Start(ctx, node, cluster.process(node)); err != nil {
 			return err
 		}

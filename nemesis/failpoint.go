@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 )
@@ -141,7 +141,7 @@ func (i *Injector) unset(ctx context.Context, node string, p Planned) (string, e
 			return fmt.Sprintf("%s: the process has ended, and %s with it", node, name), nil
 		case !wait.Sleep(ctx, countPoll):
 			// A node that sleeps at the failpoint may lead, and keep all nodes from serving.
-			return "", &stall.Error{Pending: i.controller.Nodes(), Err: fmt.Errorf("%s: unset %s: %w", node, name, err)}
+			return "", &faultspec.StallError{Pending: i.controller.Nodes(), Err: fmt.Errorf("%s: unset %s: %w", node, name, err)}
 		}
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -82,7 +82,7 @@ func (n *Nemesis) notHealed(planned Planned, err error) {
 // pending reports whether only the system keeps a step from being healed, and returns the nodes on which a part of the
 // fault may be left.
 func (n *Nemesis) pending(planned Planned, err error) (nodes []string, stalled bool) {
-	left, stalled := stall.Is(err)
+	left, stalled := faultspec.IsStall(err)
 	if !stalled {
 		return nil, false
 	}
@@ -100,7 +100,7 @@ func (n *Nemesis) pending(planned Planned, err error) (nodes []string, stalled b
 func (n *Nemesis) HealAll(ctx context.Context) error {
 	var problems []error
 	for _, steps := range n.healRounds() {
-		problems = append(problems, each.Do(steps, func(planned Planned) error { return n.heal(ctx, planned, nil) }))
+		problems = append(problems, wait.ForEach(steps, func(planned Planned) error { return n.heal(ctx, planned, nil) }))
 	}
 	return errors.Join(append(problems, n.verifyHealed(ctx))...)
 }
@@ -144,7 +144,7 @@ func (n *Nemesis) verifyHealed(ctx context.Context) error {
 	}
 	problems = append(problems, n.proveRestarted())
 	if n.Known().Uses("pause") {
-		if err := each.Do(n.config.Nodes, func(node string) error {
+		if err := wait.ForEach(n.config.Nodes, func(node string) error {
 			return n.injector.processes.ProveRunning(ctx, node)
 		}); err != nil {
 			problems = append(problems, fmt.Errorf("not every process may run: %w", err))
@@ -164,7 +164,7 @@ func (n *Nemesis) proveRestarted() error {
 		_, isActive := n.active[step]
 		n.mu.Unlock()
 		if began && !isActive {
-			err := &stall.Error{Pending: []string{node}, Err: fmt.Errorf("step %d has left %s stopped", step, node)}
+			err := &faultspec.StallError{Pending: []string{node}, Err: fmt.Errorf("step %d has left %s stopped", step, node)}
 			n.notHealed(planned, err)
 			problems = append(problems, err)
 		}

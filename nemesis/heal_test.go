@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/processes"
 )
 
@@ -55,7 +55,7 @@ func TestHealingIsStalledByTheSystemAndNotByAnAgent(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
 			err = n.HealAll(ctx)
-			if _, stalled := stall.Is(err); err == nil || stalled != c.stalled {
+			if _, stalled := faultspec.IsStall(err); err == nil || stalled != c.stalled {
 				t.Errorf("stalled %v: %v", stalled, err)
 			}
 			if got := f.recorded.phase(t, 1, histories.Stuck).Fault; got.Stalled != c.stalled || !slices.Equal(got.Pending, c.pending) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
@@ -18,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/nemesis/network"
 	"github.com/capsize-raft/capsize/internal/nemesis/processes"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -203,7 +203,7 @@ func (i *Injector) onEachUp(p Planned, do func(node string) (line string, err er
 // onEach calls do for several nodes at the same time. The proof has the lines in the order of the nodes.
 func onEach(nodes []string, do func(node string) (line string, err error)) (Proof, error) {
 	began := time.Now()
-	lines, err := each.Lines(nodes, do)
+	lines, err := wait.ForEachLine(nodes, do)
 	return Proof{Took: time.Since(began), Lines: lines}, err
 }
 

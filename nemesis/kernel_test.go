@@ -21,10 +21,10 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/proctest"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -185,7 +185,7 @@ func newKernelFixture(t *testing.T, family string, n int, change ...func(*testCl
 		t.Fatal(err)
 	}
 	t.Cleanup(f.close)
-	err = each.Do(cluster.nodes, func(node string) error {
+	err = wait.ForEach(cluster.nodes, func(node string) error {
 		if err := f.controller.Start(ctx, node, cluster.process(node)); err != nil {
 			return err
 		}

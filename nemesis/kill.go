@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 )
 
@@ -50,7 +50,7 @@ func (i *Injector) stopLimit(p Planned) time.Duration {
 	for _, node := range p.Nodes {
 		within = max(within, i.specs[node].Stop.Within)
 	}
-	return p.Params.Duration("patience") + stall.ExtraPatience(within)
+	return p.Params.Duration("patience") + faultspec.ExtraPatience(within)
 }
 
 func (term) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
@@ -87,7 +87,7 @@ func (f limitFault) Sustain(ctx context.Context, i *Injector, p Planned) ([]stri
 	ended := make(chan error, len(p.Nodes)) // by other steps
 	proof, err := onEach(p.Nodes, func(node string) (string, error) {
 		line, err := f.watch(ctx, i, node, p)
-		if errors.Is(err, stall.ErrEnded) {
+		if errors.Is(err, faultspec.ErrEnded) {
 			ended <- err
 			return "", nil
 		}
@@ -114,7 +114,7 @@ func (f limitFault) watch(ctx context.Context, i *Injector, node string, p Plann
 		on = wait.Sleep(ctx, limitPoll)
 		var now limits.Seen
 		limit, now, err = i.checkLimit(ctx, node, p.ID, nil)
-		if errors.Is(err, stall.ErrEnded) && p.MayEnd() && i.processes.AdoptExit(ctx, node, p.ID) {
+		if errors.Is(err, faultspec.ErrEnded) && p.MayEnd() && i.processes.AdoptExit(ctx, node, p.ID) {
 			return node + ": its process exited at the limit", nil
 		}
 		if err != nil || !limit.Has(resource) {
@@ -139,8 +139,8 @@ func (f limitFault) watch(ctx context.Context, i *Injector, node string, p Plann
 	switch {
 	case most.Held:
 		return fmt.Sprintf("%s: reached its limit, used %s", node, most), nil
-	case errors.Is(err, stall.ErrEnded):
-		return "", fmt.Errorf("%w: %s: %w", errNoEffect, node, stall.ErrEnded)
+	case errors.Is(err, faultspec.ErrEnded):
+		return "", fmt.Errorf("%w: %s: %w", errNoEffect, node, faultspec.ErrEnded)
 	case most.Allowed > 0:
 		return "", fmt.Errorf("%w: %s used at most %s", errNoEffect, node, most)
 	default:
@@ -221,7 +221,7 @@ func (i *Injector) lift(ctx context.Context, node string, p Planned) (string, er
 	layers.Lock()
 	defer layers.Unlock()
 	reply, err := layers.remove(ctx, p.ID)
-	if errors.Is(err, stall.ErrEnded) {
+	if errors.Is(err, faultspec.ErrEnded) {
 		return node + ": nothing is limited any more, " + err.Error(), nil
 	}
 	if err != nil {

@@ -22,7 +22,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
@@ -243,7 +242,7 @@ func TestFaultsThatMeetOnOneNodeDoNotUndoEachOther(t *testing.T) {
 		if proof := f.recorded.phase(t, 1, histories.Healed).Fault.Proof; proof[0] != "n1: stays down, by step 2" {
 			t.Errorf("healed with %q", proof)
 		}
-		if _, err := f.controller.Signal(t.Context(), "n1", "db", "cont"); !errors.Is(err, stall.ErrEnded) {
+		if _, err := f.controller.Signal(t.Context(), "n1", "db", "cont"); !errors.Is(err, faultspec.ErrEnded) {
 			t.Errorf("it runs, although the second kill is in force: %v", err)
 		}
 		run.end(2)

@@ -9,10 +9,9 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/damage"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // readdress kills processes, gives their nodes other IP addresses, and restarts them.
@@ -70,14 +69,14 @@ func (l *layers[V, R]) resend(ctx context.Context) error {
 	if len(l.steps) == 0 {
 		return nil
 	}
-	if _, err := l.refresh(ctx); !errors.Is(err, stall.ErrEnded) {
+	if _, err := l.refresh(ctx); !errors.Is(err, faultspec.ErrEnded) {
 		return err
 	}
 	return nil
 }
 
 func (readdress) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error) {
-	err := each.Do(p.Nodes, func(node string) error { return i.processes.Restart(ctx, node, p.ID) })
+	err := wait.ForEach(p.Nodes, func(node string) error { return i.processes.Restart(ctx, node, p.ID) })
 	if err != nil {
 		return Proof{}, err
 	}
@@ -93,10 +92,10 @@ func (readdress) Heal(ctx context.Context, i *Injector, p Planned) (Proof, error
 func (i *Injector) awaitCaches(ctx context.Context, ttl time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, ttl)
 	defer cancel()
-	_ = each.Do(i.controller.Nodes(), func(node string) error { // the checkers judge a node that does not serve
+	_ = wait.ForEach(i.controller.Nodes(), func(node string) error { // the checkers judge a node that does not serve
 		for {
 			err := i.processes.AwaitServing(ctx, node)
-			if err == nil || errors.Is(err, stall.ErrEnded) || !wait.Sleep(ctx, exitPoll) {
+			if err == nil || errors.Is(err, faultspec.ErrEnded) || !wait.Sleep(ctx, exitPoll) {
 				return err
 			}
 		}

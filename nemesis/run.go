@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -181,7 +180,7 @@ func (n *Nemesis) Perform(step Step, listen func(histories.Event)) (end func()) 
 // awaitRecovery returns when every node serves and has caught up, or when ctx ends.
 func (n *Nemesis) awaitRecovery(ctx context.Context) {
 	// The checks at the end of the run report the error.
-	_ = each.Do(n.config.Nodes, func(node string) error { return n.config.Ready(ctx, node) })
+	_ = wait.ForEach(n.config.Nodes, func(node string) error { return n.config.Ready(ctx, node) })
 	if n.config.CatchUp != nil {
 		n.config.CatchUp(ctx)
 	}
@@ -192,7 +191,7 @@ const logPoll = 50 * time.Millisecond
 
 // watchLogs passes the lines that the processes log to Observe, until ctx ends.
 func (n *Nemesis) watchLogs(ctx context.Context) {
-	_ = each.Do(n.config.Nodes, func(node string) error {
+	_ = wait.ForEach(n.config.Nodes, func(node string) error {
 		next := int64(-1)
 		for more := true; more; more = wait.Sleep(ctx, logPoll) {
 			reply, err := control.Call(ctx, n.config.Controller, node, agent.Lines{

@@ -7,10 +7,10 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // Storage asks the agent of a node where a process has written.
@@ -34,7 +34,7 @@ func (i *Injector) storageOf(ctx context.Context, p Planned) ([]histories.Storag
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), commandLimit) // healing may have used up its time
 	defer cancel()
 	all := make([]histories.Storage, len(nodes))
-	err := each.Do(nodes, func(node string) (err error) {
+	err := wait.ForEach(nodes, func(node string) (err error) {
 		all[slices.Index(nodes, node)], err = Storage(ctx, i.controller, node, i.specs[node].Name)
 		return err
 	})

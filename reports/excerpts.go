@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/internal/reports/pictures"
 )
@@ -94,13 +94,13 @@ type nodeFiles struct {
 	open   map[string]*excerpt.File // by path
 	errors map[string]string
 	// Only an observed library has members and messages.
-	members  peerlog.Members
-	messages []peerlog.Message
+	members  loglines.PeerMembers
+	messages []loglines.PeerMessage
 }
 
 func newNodeFiles(r *Run) *nodeFiles {
 	f := &nodeFiles{run: r, open: make(map[string]*excerpt.File), errors: make(map[string]string)}
-	f.members, f.messages = peerlog.Load(r.Dir)
+	f.members, f.messages = loglines.LoadPeerMessages(r.Dir)
 	return f
 }
 

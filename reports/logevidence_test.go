@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
@@ -92,7 +92,7 @@ func TestTheMessagesOfAStallAreCountedByKind(t *testing.T) {
 	} {
 		files := &nodeFiles{run: new(Run)}
 		for i, text := range texts { // The first one precedes the stall.
-			files.messages = append(files.messages, peerlog.Message{
+			files.messages = append(files.messages, loglines.PeerMessage{
 				At: time.Duration(i) * time.Second, From: "n1", To: "n2", Text: text, IsReceived: strings.HasPrefix(text, "Append"),
 			})
 		}

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
 )
@@ -58,7 +58,7 @@ func TestThePageHasTheLastMessagesAndLogsWithTheTimesAndNamesOfTheStory(t *testi
 	r.Started = time.Date(2000, 1, 1, 0, 0, 2, 0, time.UTC)
 	r.Logs = map[string]string{"n1": filepath.Join(r.Dir, "db.log")}
 	const line = "raft2000/01/01 07:00:00 INFO: a became leader at term 10\n" // a fault has changed its clock
-	var arrivals logtime.Arrivals
+	var arrivals logfile.Arrivals
 	logged := r.Started.Add(512 * time.Millisecond)
 	arrivals.Add(int64(len(line)), logged, logged)
 	const record = `member a n1
@@ -69,7 +69,7 @@ func TestThePageHasTheLastMessagesAndLogsWithTheTimesAndNamesOfTheStory(t *testi
 0.7 sent n1 n2 MsgLate
 `
 	err := errors.Join(os.WriteFile(r.Logs["n1"], []byte(line), 0o644), arrivals.Save(r.Logs["n1"]),
-		os.WriteFile(filepath.Join(r.Dir, peerlog.File), []byte(record), 0o644))
+		os.WriteFile(filepath.Join(r.Dir, loglines.PeerFile), []byte(record), 0o644))
 	if err != nil {
 		t.Fatal(err)
 	}

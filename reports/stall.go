@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 )
 
@@ -73,7 +72,7 @@ type messageKind struct {
 // Two kinds of messages have their names from the Raft paper, because libraries name them differently.
 const heartbeatKind, appendKind = "heartbeat", "append"
 
-func messageKindOf(m peerlog.Message) string {
+func messageKindOf(m loglines.PeerMessage) string {
 	fields := strings.Fields(m.Text + " message")
 	switch name := safeLine(fields[0], 40); {
 	case name == "MsgHeartbeat", name == "AppendEntries" && !strings.Contains(m.Text, " entries="):
@@ -113,7 +112,7 @@ func (f *nodeFiles) linksIn(s stall) (links []*link) {
 	return links
 }
 
-func (l *link) add(m peerlog.Message) {
+func (l *link) add(m loglines.PeerMessage) {
 	name := messageKindOf(m)
 	at := slices.IndexFunc(l.kinds, func(k *messageKind) bool { return k.name == name })
 	if at < 0 {

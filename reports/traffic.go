@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // trafficView has the last messages of an observed library before a violation.
@@ -38,7 +38,7 @@ func (f *nodeFiles) peerTraffic() *trafficView {
 		return nil
 	}
 	began := f.run.Cause().Began
-	view := &trafficView{From: began - trafficPeriod, Until: began + receiptDelay, File: peerlog.File}
+	view := &trafficView{From: began - trafficPeriod, Until: began + receiptDelay, File: loglines.PeerFile}
 	rows := make(map[trafficRow]*equalMessages)
 	for i, m := range f.messages {
 		if m.At < view.From || m.At > view.Until {
@@ -69,7 +69,7 @@ type equalMessages struct {
 	position int
 }
 
-func (e *equalMessages) add(m peerlog.Message, position int) {
+func (e *equalMessages) add(m loglines.PeerMessage, position int) {
 	if m.IsReceived {
 		e.received++
 		e.row.Received = clock(m.At)

@@ -9,15 +9,15 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // bothWays checks the registers of a history in memory and from a file.
 func bothWays(t *testing.T, limits checkers.Limits, events []histories.Event) map[string]checkers.Result {
 	t.Helper()
 	c := &Checker{Object: Register, Limits: limits}
-	fromFile, err := c.CheckFile(t.Context(), &checkers.Run{}, written.File(t, events))
+	fromFile, err := c.CheckFile(t.Context(), &checkers.Run{}, checktest.WrittenFile(t, events))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,8 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // A model that accepts every step stands for a fast method with a bug: the two disagree in the same way.
@@ -27,7 +26,7 @@ func TestAViolationThatPorcupineDisputesIsADefect(t *testing.T) {
 		}
 		lenient := &Checker{Object: c.object, Model: c.object.Model()}
 		lenient.Model.Step = func(state, _, _ any) (bool, any) { return true, state }
-		fromFile, err := lenient.CheckFile(t.Context(), &checkers.Run{}, written.File(t, c.events))
+		fromFile, err := lenient.CheckFile(t.Context(), &checkers.Run{}, checktest.WrittenFile(t, c.events))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +41,7 @@ func TestAViolationThatPorcupineDisputesIsADefect(t *testing.T) {
 // A core that is not illegal by itself would turn a true violation into a defect.
 func TestPorcupineDisputesNoViolationOfTheBuiltInObjects(t *testing.T) {
 	invalid := 0
-	for seed := range soak.Count(t, 600/share) {
+	for seed := range checktest.SoakCount(t, 600/share) {
 		random := rand.New(rand.NewPCG(uint64(seed), 43))
 		r := replicas{
 			object: []Object{Register, Set, Register, List, Counter, Queue, Text}[seed%7], operations: 3 + random.IntN(30),

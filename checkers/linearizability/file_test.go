@@ -15,8 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // revise gives answers the revisions of a counter of completions, and a few that lie.
@@ -33,7 +32,7 @@ func revise(random *rand.Rand, events []histories.Event) {
 
 func TestAFileIsJudgedAsTheSameHistoryInMemory(t *testing.T) {
 	verdicts, methods := make(map[checkers.Verdict]int), make(map[string]int)
-	for seed := range uint64(soak.Count(t, 1500/share)) {
+	for seed := range uint64(checktest.SoakCount(t, 1500/share)) {
 		random := rand.New(rand.NewPCG(seed, 12))
 		events := simulate(random, 2+random.IntN(4), 1+random.IntN(4), 10+random.IntN(80))
 		if seed%2 == 0 {
@@ -47,7 +46,7 @@ func TestAFileIsJudgedAsTheSameHistoryInMemory(t *testing.T) {
 			checker = ofAnything()
 		}
 		want := judged(t, checker, events)
-		got, err := checker.CheckFile(context.Background(), &checkers.Run{Nodes: []string{"n1", "n2", "n3"}}, written.File(t, events))
+		got, err := checker.CheckFile(context.Background(), &checkers.Run{Nodes: []string{"n1", "n2", "n3"}}, checktest.WrittenFile(t, events))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +73,7 @@ func TestALongFileIsJudgedAsTheSameHistoryInMemory(t *testing.T) {
 		part := 500 + random.IntN(len(events)-500)
 		corrupt(random, events[part-500:part])
 		want := judged(t, ofRegisters(), events)
-		got, err := ofRegisters().CheckFile(context.Background(), &checkers.Run{Nodes: []string{"n1", "n2", "n3"}}, written.File(t, events))
+		got, err := ofRegisters().CheckFile(context.Background(), &checkers.Run{Nodes: []string{"n1", "n2", "n3"}}, checktest.WrittenFile(t, events))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,7 +110,7 @@ func TestAFileThatCannotBeReadIsAnError(t *testing.T) {
 	if _, err := ofRegisters().CheckFile(context.Background(), run, filepath.Join(t.TempDir(), "none.jsonl")); !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
-	path := written.File(t, script(t, "p1 n1 write 1\np1 ok"))
+	path := checktest.WrittenFile(t, script(t, "p1 n1 write 1\np1 ok"))
 	stopped, cancel := context.WithCancel(context.Background())
 	cancel()
 	if _, err := ofRegisters().CheckFile(stopped, run, path); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "interrupted at event 0") {

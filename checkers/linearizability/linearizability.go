@@ -30,7 +30,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 )
 
 // Checker checks each key by itself: a history is linearizable if and only if every key's history is
@@ -235,7 +235,7 @@ func (k *key) add(op histories.Operation) {
 	k.operations = append(k.operations, op)
 	if inOrder(op) {
 		k.counted++
-		if doubts.IsAssumed(op.Process) {
+		if grounds.IsAssumed(op.Process) {
 			k.assumed++
 		}
 		k.informative += informative(&op)

@@ -26,8 +26,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 func ofRegisters() *Checker { return &Checker{Model: register(), Object: Register} }
@@ -855,7 +855,7 @@ func TestWritesAloneProveNothing(t *testing.T) {
 		if r := judged(t, ofRegisters(), events); r.Verdict != want {
 			t.Errorf("%s: %s\n%s", r.Verdict, r.Summary, history)
 		}
-		r, err := ofRegisters().CheckFile(t.Context(), new(checkers.Run), written.File(t, events))
+		r, err := ofRegisters().CheckFile(t.Context(), new(checkers.Run), checktest.WrittenFile(t, events))
 		if err != nil || r.Verdict != want {
 			t.Errorf("from a file: %s (%v)\n%s", r.Verdict, err, history)
 		}

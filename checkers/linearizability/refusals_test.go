@@ -6,7 +6,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // refusedSwap returns a history in which the register holds 16, and a swap that expects a value is refused with 16.
@@ -25,7 +25,7 @@ func TestASwapMustNotBeRefusedWithTheValueThatItExpected(t *testing.T) {
 			all = append(all, &Checker{Object: Register, Promised: model})
 		}
 		for _, c := range all {
-			fromFile, err := c.CheckFile(t.Context(), &checkers.Run{}, written.File(t, events))
+			fromFile, err := c.CheckFile(t.Context(), &checkers.Run{}, checktest.WrittenFile(t, events))
 			if inMemory := judged(t, c, events); inMemory.Verdict != want || fromFile.Verdict != want || err != nil {
 				t.Errorf("a swap from %s, as %q of %q: %s in memory and %s from a file (%v), want %s",
 					expected, c.Promised, c.Object, inMemory.Verdict, fromFile.Verdict, err, want)

@@ -12,8 +12,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
 )
 
 // replicas describes a store whose reads lag behind its changes.
@@ -210,7 +210,7 @@ func bruteForce(object Object, ops []histories.Operation) map[consistency.Model]
 
 func TestEveryModelOfEveryObjectIsDecidedAsByBruteForce(t *testing.T) {
 	verdicts := make(map[string]bool)
-	for seed := range soak.Count(t, 1200/share) {
+	for seed := range checktest.SoakCount(t, 1200/share) {
 		random := rand.New(rand.NewPCG(uint64(seed), 41))
 		r := replicas{
 			object: []Object{Register, Set, List, Counter, Queue, Text}[seed%6], operations: 3 + random.IntN(6), processes: 1 + random.IntN(3),

@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -128,7 +128,7 @@ func newProject(t *testing.T, platform string, build bool) *project {
 	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", filepath.Join(init.Dir, "mystore"), "./testdata/mystore")
 	system := filepath.Join(init.Dir, "my store.yaml")
 	// This command fails if the job has lost the variable to sudo.
-	write(t, system, gaps.WithExamples(read(t, system))+"\ninstall: [printenv, TMPDIR]\n")
+	write(t, system, mistakes.WithExamples(read(t, system))+"\ninstall: [printenv, TMPDIR]\n")
 	// Few requests, so that the test needs little of the machine.
 	write(t, filepath.Join(init.Dir, "capsize.yaml"), "nodes: 3\nrate: 200\nmin-ok: 5\nready-limit: 1m\n")
 	return &project{t: t, dir: init.Dir, env: []string{

@@ -7,7 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // additions are what a user can add to a test so that Capsize knows more. The first word of a name is its kind.
@@ -106,7 +106,7 @@ var additions = map[string]func(*run){
 	"key never-lead":           func(r *run) { r.options.Traits.NeverLead = []string{"n2"} },
 	"key manages-members":      func(r *run) { r.options.Traits.ManagesMembers = new(true) },
 	"key flexible-quorums":     func(r *run) { r.options.Traits.FlexibleQuorums = true },
-	"key survives":             func(r *run) { r.options.Traits.Survives = traits.Survivable },
+	"key survives":             func(r *run) { r.options.Traits.Survives = declared.Survivable },
 	"key removes-duplicates":   func(r *run) { r.options.Traits.RemovesDuplicates = true },
 	"key local-fields":         func(r *run) { r.options.Traits.LocalFields = []string{"*"} },
 	"key client.lock.fencing":  func(r *run) { r.workload.lock.Fencing = true },

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -32,7 +32,7 @@ func TestTheManualHasEachExcuseOfAnAddition(t *testing.T) {
 }
 
 func TestEachTraitOfASystemFileIsAnAddition(t *testing.T) {
-	for field := range reflect.TypeFor[traits.Declared]().Fields() {
+	for field := range reflect.TypeFor[declared.Traits]().Fields() {
 		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); additions["key "+key] == nil {
 			t.Errorf("no addition sets the key %s", key)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/workloads/load"
 	"github.com/capsize-raft/capsize/internal/workloads/plainlock"
 	"github.com/capsize-raft/capsize/workloads"
@@ -21,7 +21,7 @@ type workload struct {
 	name    string
 	variant string // tells the entries of one name apart
 	model   consistency.Model
-	lock    requests.Lock
+	lock    declared.Lock
 	system  func(*rand.Rand) system
 	results map[string]shape
 	oracle  func(history) truth
@@ -162,8 +162,8 @@ func collectionWorkloads() (all []*workload) {
 
 func otherWorkloads() []*workload {
 	copiesOfSet := copies(set, changesOrReads("add", "read"))
-	noLease := requests.Lock{IsStated: true}
-	leased := requests.Lock{IsStated: true, Lease: leaseTicks * tick, Renews: true, Fencing: true}
+	noLease := declared.Lock{IsStated: true}
+	leased := declared.Lock{IsStated: true, Lease: leaseTicks * tick, Renews: true, Fencing: true}
 	return []*workload{
 		{
 			name: "bank", system: storeOf(bank, "bank-", bankRequest), results: readsList,

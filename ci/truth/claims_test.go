@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // claim is a form of words, with the test of what a reader takes them to mean. The list keeps the forms that reports no
@@ -236,7 +236,7 @@ func diskFault(kinds ...string) func(*facts, said) bool {
 
 // sent counts the messages of a type from one node of a sentence to the other, in its period with a margin.
 func (f *facts) sent(s said, kind string, margin time.Duration) int {
-	return len(lists.Filter(f.messages, func(m peerlog.Message) bool {
+	return len(lists.Filter(f.messages, func(m loglines.PeerMessage) bool {
 		isInTime := s.from-margin <= m.At && m.At <= s.to+margin
 		return isInTime && !m.IsReceived && m.From == s.node && m.To == s.other && strings.Fields(m.Text)[0] == kind
 	}))

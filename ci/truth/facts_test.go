@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/reports"
 )
@@ -20,7 +20,7 @@ type facts struct {
 	dir      string
 	nodes    []string
 	events   map[string][]traced // by node
-	messages []peerlog.Message
+	messages []loglines.PeerMessage
 	history  []histories.Event
 	faults   []histories.FaultInterval
 	// until is the time of the last traced event. The hooks of a library can end their traces early.
@@ -45,7 +45,7 @@ const (
 func readFacts(ctx context.Context, r *reports.Run) (*facts, error) {
 	f := &facts{dir: r.Dir, nodes: r.Nodes, events: make(map[string][]traced), history: r.History}
 	f.faults = histories.FaultIntervals(r.History)
-	_, f.messages = peerlog.Load(r.Dir)
+	_, f.messages = loglines.LoadPeerMessages(r.Dir)
 	for node, path := range r.Traces {
 		err := invariants.Read(ctx, path, node, func(e invariants.Event) {
 			at := time.Unix(0, e.Time).Sub(r.Started)

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // This file has the claims in the tables of a page. The heading of a column says what its cells claim.
@@ -80,11 +80,11 @@ var silentStatus = regexp.MustCompile(`^(?:down: |paused: |no answer, during )(.
 // they claim to belong to one message.
 func (r *reading) message(hasLastTimes bool, row []string) {
 	sent, received := timeIn(row[0]), timeIn(row[1])
-	equal := lists.Filter(r.facts.messages, func(m peerlog.Message) bool {
+	equal := lists.Filter(r.facts.messages, func(m loglines.PeerMessage) bool {
 		return m.From+" → "+m.To == row[2] && "<code>"+m.Text+"</code>" == row[3]
 	})
 	count := func(isReceived bool, from, to time.Duration) int {
-		return len(lists.Filter(equal, func(m peerlog.Message) bool {
+		return len(lists.Filter(equal, func(m loglines.PeerMessage) bool {
 			return m.IsReceived == isReceived && from-rounding <= m.At && m.At <= to+rounding
 		}))
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -182,7 +181,7 @@ func (d phasesCluster) Heal(ctx context.Context) (healed bool, err error) {
 	defer cancel()
 	healErr := d.injector.HealAll(healing)
 	if healErr != nil {
-		_, stalled := stall.Is(healErr)
+		_, stalled := faultspec.IsStall(healErr)
 		if !stalled && !d.crashed() && !d.isLost("") && !d.Phases.KnownLogs.HasEndedTest() {
 			return false, rundir.WithKind(rundir.NemesisFailed, healErr)
 		}
@@ -244,7 +243,7 @@ func (d *Deployment) unlessBroken(await func(context.Context, string) error) fun
 		}()
 		err := await(ctx, node)
 		if err != nil && ctx.Err() != nil && d.condition() == probe.Broken {
-			return stall.ErrStopped
+			return faultspec.ErrStopped
 		}
 		return err
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -71,7 +70,7 @@ func (d *Deployment) watchCrashes(ctx context.Context) {
 	}) {
 		return
 	}
-	_ = each.Do(d.Cluster.Nodes(), func(node string) error {
+	_ = wait.ForEach(d.Cluster.Nodes(), func(node string) error {
 		process := d.Process(node).Name
 		recordCrashes(ctx, d.record.Recorder, node, func(ctx context.Context, from int64) (agent.LinesReply, error) {
 			return control.Call(ctx, d.Controller, node, agent.Lines{Process: process, From: from})

@@ -10,7 +10,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
@@ -35,11 +34,11 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 	}
 	started := d.record.Facts().Started
 	var readers []func(ctx context.Context, old bool)
-	arrivals := make(map[string]*logtime.Arrivals)
+	arrivals := make(map[string]*logfile.Arrivals)
 	for _, node := range d.Cluster.Nodes() {
 		read := d.logReader(node, needsAll)
 		var previous time.Time
-		arrivals[node] = new(logtime.Arrivals)
+		arrivals[node] = new(logfile.Arrivals)
 		readers = append(readers, func(ctx context.Context, old bool) {
 			began := time.Now()
 			size, isComplete := read(ctx, func(line string) { d.Phases.Logged(node, line, old, time.Since(previous)) })
@@ -73,7 +72,7 @@ func (d *Deployment) followLogs(ctx context.Context) (follow func(context.Contex
 }
 
 // saveArrivals saves when the lines of each node were seen, unless hiding secrets will move these lines.
-func (d *Deployment) saveArrivals(byNode map[string]*logtime.Arrivals) {
+func (d *Deployment) saveArrivals(byNode map[string]*logfile.Arrivals) {
 	if secrets.HasKept() {
 		return
 	}

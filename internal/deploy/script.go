@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -30,7 +30,7 @@ func (d phasesCluster) LookAtKeys(ctx context.Context, skipped map[string]int) m
 	var mu sync.Mutex
 	reports := make(map[string]keyscan.Report)
 	// The loss of an agent is reported elsewhere.
-	_ = each.Do(d.Cluster.Nodes(), func(node string) error {
+	_ = wait.ForEach(d.Cluster.Nodes(), func(node string) error {
 		request := d.keyRequestOf(node)
 		request.Skipped = skipped[node]
 		report, err := control.Call(ctx, d.Controller, node, request)

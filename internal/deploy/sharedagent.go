@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/handover"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/platform"
 	"github.com/capsize-raft/capsize/internal/base/self"
@@ -42,7 +41,7 @@ type SharedAgent struct {
 // process is the guardian of an agent.
 type process struct {
 	*os.Process
-	sender *handover.Sender
+	sender *agent.SessionSender
 	stderr clusters.Tail
 }
 
@@ -78,7 +77,7 @@ func (a *SharedAgent) start(args []string) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	sender, theirs, err := handover.NewSender()
+	sender, theirs, err := agent.NewSessionSender()
 	if err != nil {
 		return nil, err
 	}

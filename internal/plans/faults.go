@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -64,7 +64,7 @@ func (p *Plan) RandomFaults() []string {
 // "". The answers before and after an earlier upgrade could not be compared. Without reads there is no
 // comparison, so the upgrade is an ordinary fault.
 func (p *Plan) FinalUpgrade() string {
-	if p.Workload != requests.Application || !p.File().HasDurableReads {
+	if p.Workload != declared.Application || !p.File().HasDurableReads {
 		return ""
 	}
 	return p.UpgradeTo

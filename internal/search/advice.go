@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -134,11 +134,11 @@ func (c *conclusion) missingPromises() string {
 	// The fault is a built-in one, so the lookup cannot fail.
 	dns, _ := schedule.Named(faultspec.DNS)
 	hasNames := c.subject.Support(dns, nil).Lack != faultspec.SystemLacks
-	missing := lists.Filter(traits.Survivable, func(value string) bool {
-		lacksData := traits.NeedsData(value) && !c.subject.Described.Durable
-		lacksNames := value == traits.UnresolvedNames && !hasNames
+	missing := lists.Filter(declared.Survivable, func(value string) bool {
+		lacksData := declared.NeedsData(value) && !c.subject.Described.Durable
+		lacksNames := value == declared.UnresolvedNames && !hasNames
 		// This promise adds no fault, and a run that could use it says so itself.
-		addsFault := value != traits.InterruptedChange
+		addsFault := value != declared.InterruptedChange
 		return addsFault && !lacksData && !lacksNames && !slices.Contains(c.subject.System.Survives, value)
 	})
 	if len(missing) == 0 {

@@ -7,19 +7,19 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
 func TestOnlyTheFaultsThatAreNotPromisedAreAdvised(t *testing.T) {
-	// Each key is the only promise of the system, and the value says whether the advice must name traits.LateNode.
-	for promise, wantsAdvice := range map[string]bool{traits.LateNode: false, traits.EmptyNode: true} {
+	// Each key is the only promise of the system, and the value says whether the advice must name declared.LateNode.
+	for promise, wantsAdvice := range map[string]bool{declared.LateNode: false, declared.EmptyNode: true} {
 		t.Run(promise, func(t *testing.T) {
 			s := calibrated(t, plans.Default())
 			s.subject.System.Survives = []string{promise}
-			if advice := s.conclusion().missingPromises(); strings.Contains(advice, traits.LateNode) != wantsAdvice {
-				t.Errorf("with %s the advice is %q, want %s in it: %t", promise, advice, traits.LateNode, wantsAdvice)
+			if advice := s.conclusion().missingPromises(); strings.Contains(advice, declared.LateNode) != wantsAdvice {
+				t.Errorf("with %s the advice is %q, want %s in it: %t", promise, advice, declared.LateNode, wantsAdvice)
 			}
 		})
 	}

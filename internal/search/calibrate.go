@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -150,11 +150,11 @@ func (c *calibrator) measurementsOf(calm *trial.Outcome) results.Calibration {
 // something, and a read that shows the change. If it has none, the search leaves out the workload and the scripts that
 // need one.
 func (c *calibrator) findPairs(ctx context.Context) error {
-	if !slices.Contains(c.subject.System.Workloads, requests.Pairs) || c.subject.Set[plankey.Workload] {
+	if !slices.Contains(c.subject.System.Workloads, declared.Pairs) || c.subject.Set[plankey.Workload] {
 		return nil
 	}
 	plan := c.subject.CalibrationPlan()
-	plan.Workload = requests.Pairs
+	plan.Workload = declared.Pairs
 	// This test measures nothing and delays all others, so it is shorter than the one that measures the throughput.
 	const timeLimitDivisor = 5
 	plan.TimeLimit /= timeLimitDivisor
@@ -174,8 +174,8 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 	}
 	// The field Error has the text of these events, even of those that report a success.
 	for _, e := range pairs.Events(o.Run.History, pairs.NoneFound) {
-		c.ledger.warn(requests.Pairs, e.Error)
-		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{requests.Pairs})
+		c.ledger.warn(declared.Pairs, e.Error)
+		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{declared.Pairs})
 	}
 	for _, e := range pairs.Events(o.Run.History, pairs.Found) {
 		c.ledger.say("%s", e.Error)

@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
@@ -308,7 +308,7 @@ func saveShared(dir rundir.Directory, shared []evidence.SharedEvent) error {
 		return err
 	}
 	// Only the names of the members are needed, and not their messages.
-	members, _ := peerlog.Load(string(dir))
+	members, _ := loglines.LoadPeerMessages(string(dir))
 	hidden := mask.Of(dir.Plan(), dir.System())
 	for i := range shared {
 		line := excerpt.Untimed(hidden.Text(words.Uncoloured(shared[i].Line)))

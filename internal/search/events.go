@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
@@ -121,7 +121,7 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 
 // timedLines returns the lines of a node from the start of the clients until a time, without their kinds.
 func timedLines(run *reports.Run, node string, until time.Duration) (lines []contrastEvent) {
-	clock := logtime.Clock{Began: run.Started, Arrivals: logtime.LoadArrivals(run.Logs[node])}
+	clock := logfile.Clock{Began: run.Started, Arrivals: logfile.LoadArrivals(run.Logs[node])}
 	// A line without a timestamp gets the time of the line before it. Until the first timestamp, the time is negative,
 	// so those lines are omitted like the ones that precede the clients.
 	at := time.Duration(-1)

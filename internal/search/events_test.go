@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -21,7 +21,7 @@ func runWithLog(t *testing.T) *reports.Run {
 	path := filepath.Join(t.TempDir(), "db.log")
 	run := &reports.Run{Started: time.Now(), Nodes: []string{"n1"}, Logs: map[string]string{"n1": path}}
 	var log []byte
-	var arrivals logtime.Arrivals
+	var arrivals logfile.Arrivals
 	for _, line := range []struct {
 		at   time.Duration
 		text string

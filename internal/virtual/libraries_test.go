@@ -14,7 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -70,9 +70,9 @@ func invariantsAfterRestarts(t *testing.T, system string) (harness.Status, strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, messages := peerlog.Load(result.Report.Dir)
+	_, messages := loglines.LoadPeerMessages(result.Report.Dir)
 	for _, kind := range []string{"Vote", "App", "Resp"} {
-		isBetweenNodes := func(m peerlog.Message) bool {
+		isBetweenNodes := func(m loglines.PeerMessage) bool {
 			return strings.Contains(m.Text, kind) && m.From != m.To && m.From[0] == 'n' && m.To[0] == 'n'
 		}
 		if !slices.ContainsFunc(messages, isBetweenNodes) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/capsize-raft/capsize/internal/base/zstdframe"
+	"github.com/capsize-raft/capsize/internal/base/compression"
 )
 
 // A trace is evidence, not state: it is not synced, so a power failure can take its end or leave zeros there. The
@@ -99,5 +99,5 @@ func frameEnd(file *os.File, at, size int64) (int64, error) {
 	if err := frame.Decode(head); err != nil || frame.Skippable {
 		return size + 1, nil // the node writes no skippable frames
 	}
-	return zstdframe.End(file, size, at, frame)
+	return compression.ZstdFrameEnd(file, size, at, frame)
 }

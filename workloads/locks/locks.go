@@ -21,7 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/fencing"
+	"github.com/capsize-raft/capsize/internal/checkers/exclusion"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 	"github.com/capsize-raft/capsize/workloads/rolling"
@@ -124,7 +124,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 func (w *Workload) Checkers(limits checkers.Limits) []checkers.Checker {
 	return []checkers.Checker{
 		&linearizability.Checker{Object: linearizability.Register, Keys: protected, Limits: limits},
-		&fencing.Checker{},
+		&exclusion.Fencing{},
 	}
 }
 

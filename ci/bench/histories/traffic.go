@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -20,13 +20,13 @@ type generator func(operations int, sink func(*histories.Event))
 
 // registers are reads and writes of unique values.
 func registers(operations int, sink func(*histories.Event)) {
-	traffic.Mix{Seed: 1, Operations: operations, Clients: clients, Keys: registerKeys}.Generate(sink)
+	benchmark.Mix{Seed: 1, Operations: operations, Clients: clients, Keys: registerKeys}.Generate(sink)
 }
 
 // withRevisions are the same with a revision in each answer, as in a run against etcd. The values of a key do not take
 // effect in the order of their numbers, so these operations have one client.
 func withRevisions(operations int, sink func(*histories.Event)) {
-	traffic.Mix{Seed: 1, Operations: operations, Clients: 1, Keys: registerKeys}.Generate(func(e *histories.Event) {
+	benchmark.Mix{Seed: 1, Operations: operations, Clients: 1, Keys: registerKeys}.Generate(func(e *histories.Event) {
 		if e.Type == histories.OK {
 			e.Revision, _ = e.Value.Int()
 		}
@@ -68,7 +68,7 @@ func (s shape) stale() shape {
 }
 
 func (s shape) generate(operations int, sink func(*histories.Event)) {
-	g := traffic.New(1, sink)
+	g := benchmark.NewGenerator(1, sink)
 	store := &transactions{
 		shape: s, random: g.Random, appends: make([]int, s.keys), values: make(map[string][]int64),
 		untilStale: operations / 2,

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -166,7 +166,7 @@ func unresolved(ctx context.Context, b *bench) error {
 
 func anyModel(ctx context.Context, b *bench) error {
 	const target, less = 20, 30
-	busy := traffic.Mix{Seed: 1, Operations: 100_000, Clients: 5, Keys: 1}
+	busy := benchmark.Mix{Seed: 1, Operations: 100_000, Clients: 5, Keys: 1}
 	empty, err := runInChild(ctx, task{Name: "hold", Mix: busy})
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/capsize-raft/capsize/checkers"
-	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
@@ -20,7 +20,7 @@ import (
 func TestTrafficHasTheRequestedProperties(t *testing.T) {
 	testenv.Slow(t)
 	for seed := range uint64(20) {
-		for _, m := range []traffic.Mix{
+		for _, m := range []benchmark.Mix{
 			{Operations: 5000, Clients: 20, Keys: 1, Crashed: 0.001},
 			{Operations: 5000, Clients: 5, Keys: 7, Crashed: 0.02},
 			{Operations: 300, Clients: 5, Keys: 1, Unanswered: 20},
@@ -55,7 +55,7 @@ func TestTrafficHasTheRequestedProperties(t *testing.T) {
 
 func TestOperationsEqualTheEvents(t *testing.T) {
 	for _, wrong := range []bool{false, true} {
-		m := traffic.Mix{Seed: 3, Operations: 200, Clients: 3, Keys: 1, Crashed: 0.01, Wrong: wrong}
+		m := benchmark.Mix{Seed: 3, Operations: 200, Clients: 3, Keys: 1, Crashed: 0.01, Wrong: wrong}
 		if legal := porcupine.CheckOperations(model(), forPorcupine(registerOps(m))); legal == wrong {
 			t.Errorf("wrong is %v, Porcupine says legal is %v", wrong, legal)
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
-	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
@@ -23,7 +23,7 @@ import (
 // task is what a child process does. Path is the file of its history, if it has one.
 type task struct {
 	Name string
-	Mix  traffic.Mix
+	Mix  benchmark.Mix
 	Path string
 }
 
@@ -55,22 +55,22 @@ func work(order string) {
 }
 
 // defaultMix is the history of most benchmarks.
-func defaultMix(operations int) traffic.Mix {
-	return traffic.Mix{Seed: 1, Operations: operations, Clients: 20, Keys: 1, Crashed: 0.001}
+func defaultMix(operations int) benchmark.Mix {
+	return benchmark.Mix{Seed: 1, Operations: operations, Clients: 20, Keys: 1, Crashed: 0.001}
 }
 
 // behindUnresolved is a history that ends with an impossible read, after 20 writes that are never answered.
-var behindUnresolved = traffic.Mix{Seed: 1, Operations: 300, Clients: 5, Keys: 1, Unanswered: 20, Wrong: true}
+var behindUnresolved = benchmark.Mix{Seed: 1, Operations: 300, Clients: 5, Keys: 1, Unanswered: 20, Wrong: true}
 
 // allEvents returns a whole history.
-func allEvents(m traffic.Mix) []histories.Event {
+func allEvents(m benchmark.Mix) []histories.Event {
 	events := make([]histories.Event, 0, 2*m.Operations)
 	m.Generate(func(e *histories.Event) { events = append(events, *e) })
 	return events
 }
 
 // registerOps returns the history of a single key as operations on a register.
-func registerOps(m traffic.Mix) []registers.Op {
+func registerOps(m benchmark.Mix) []registers.Op {
 	ops := make([]registers.Op, 0, m.Operations)
 	open := make(map[int]int) // the position of the last operation of each process
 	m.Generate(func(e *histories.Event) {
@@ -93,16 +93,16 @@ func registerOps(m traffic.Mix) []registers.Op {
 }
 
 // check checks a register in memory, once, with cold caches.
-func check(m traffic.Mix) answer {
+func check(m benchmark.Mix) answer {
 	ops := registerOps(m)
 	c := begin()
 	verdict := registers.Check(ops)
 	return c.answer(len(ops), verdict.Outcome.String())
 }
 
-func write(m traffic.Mix, path string) (a answer, err error) {
+func write(m benchmark.Mix, path string) (a answer, err error) {
 	c := begin()
-	if err := traffic.WriteFile(path, time.Unix(0, 0).UTC(), m.Generate); err != nil {
+	if err := benchmark.WriteFile(path, time.Unix(0, 0).UTC(), m.Generate); err != nil {
 		return a, err
 	}
 	info, err := os.Stat(path)
@@ -128,7 +128,7 @@ func checkFile(path string) (answer, error) {
 }
 
 // liveRate feeds a history in memory to an online check. The verdict is the alarm, if there is one.
-func liveRate(m traffic.Mix) answer {
+func liveRate(m benchmark.Mix) answer {
 	events := allEvents(m)
 	judge := checker().Live()
 	alarm := ""
@@ -144,7 +144,7 @@ func liveRate(m traffic.Mix) answer {
 
 // liveGrowth feeds an online check with a history that is never in memory, and measures the growth of the
 // heap between the first operations and the end.
-func liveGrowth(first int, m traffic.Mix) answer {
+func liveGrowth(first int, m benchmark.Mix) answer {
 	judge := checker().Live()
 	alarm, before := "", int64(0)
 	c := begin()
@@ -168,7 +168,7 @@ func heapAfterGC() int64 {
 	return int64(heap())
 }
 
-func explained(m traffic.Mix) answer {
+func explained(m benchmark.Mix) answer {
 	run := &checkers.Run{Nodes: []string{"n1"}, History: allEvents(m)}
 	c := begin()
 	result := checker().Check(context.Background(), run)

@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
-	gitclient "github.com/capsize-raft/capsize/internal/base/git"
+	gitclient "github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
 // releases has the release of each system for which the edits were written.
@@ -107,6 +107,6 @@ func (b bug) edit(ctx context.Context, dir string) error {
 
 // git runs Git without the user's configuration, which might ask for signatures or run hooks.
 func git(ctx context.Context, dir string, args ...string) (string, error) {
-	client := gitclient.Client{Dir: dir, Env: []string{"GIT_CONFIG_GLOBAL=" + os.DevNull}}
+	client := gitclient.Git{Dir: dir, Env: []string{"GIT_CONFIG_GLOBAL=" + os.DevNull}}
 	return client.Run(ctx, append([]string{"-c", "user.name=Capsize", "-c", "user.email=capsize@example.org"}, args...)...)
 }

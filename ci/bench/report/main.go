@@ -24,7 +24,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
-	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -116,7 +115,7 @@ func makeRun(ctx context.Context, checker, dir string, operations int) error {
 		}
 	}
 	events := func(sink func(*histories.Event)) { generate(operations, sink) }
-	if err := traffic.WriteFile(filepath.Join(dir, "history.jsonl"), started, events); err != nil {
+	if err := benchmark.WriteFile(filepath.Join(dir, "history.jsonl"), started, events); err != nil {
 		return err
 	}
 	_, err = benchmark.Measure(exec.CommandContext(ctx, checker, "check", dir), 1)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/bench/internal/traffic"
+	"github.com/capsize-raft/capsize/ci/bench/internal/benchmark"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -19,7 +19,7 @@ const (
 
 // generate generates the history of a run with faults that ends with a stale read.
 func generate(operations int, sink func(*histories.Event)) {
-	g := traffic.New(1, sink)
+	g := benchmark.NewGenerator(1, sink)
 	c := &cluster{Generator: g, values: make(map[string]int64)}
 	c.elect(0)
 	g.Run(c, clients, operations)
@@ -35,7 +35,7 @@ func generate(operations int, sink func(*histories.Event)) {
 
 // cluster is a store of registers that is slower, and fails some operations, while a fault is active.
 type cluster struct {
-	*traffic.Generator
+	*benchmark.Generator
 	values        map[string]int64  // 0 means that the register was never written
 	pending       []histories.Event // of the nemesis and the observer, by time
 	invoked, term int

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/git"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
 // describe returns the record of the source in the checkout that has a directory, and whether there is one.
@@ -19,7 +19,7 @@ func describe(ctx context.Context, dir string) (r record, isCheckout bool) {
 	if resolved, err := filepath.EvalSymlinks(r.Root); err == nil {
 		r.Root = resolved
 	}
-	commit, err := git.Client{Dir: r.Root}.Commit(ctx, "HEAD")
+	commit, err := workcopy.Git{Dir: r.Root}.Commit(ctx, "HEAD")
 	if err != nil {
 		return r, false
 	}
@@ -42,7 +42,7 @@ func changedSince(ctx context.Context, root, commit string) []string {
 
 // listFiles returns the names that a command of Git prints, or nothing if it fails.
 func listFiles(ctx context.Context, root string, args ...string) []string {
-	names, _ := git.Client{Dir: root}.Run(ctx, args...)
+	names, _ := workcopy.Git{Dir: root}.Run(ctx, args...)
 	return strings.FieldsFunc(names, func(r rune) bool { return r == 0 })
 }
 
@@ -56,7 +56,7 @@ func differingFiles(ctx context.Context, own record, others []record) (paths []s
 			continue
 		}
 		isCompared[other.Source] = true
-		if _, err := (git.Client{Dir: own.Root}).Commit(ctx, other.Commit); err != nil {
+		if _, err := (workcopy.Git{Dir: own.Root}).Commit(ctx, other.Commit); err != nil {
 			continue
 		}
 		for _, name := range append(changedSince(ctx, own.Root, other.Commit), other.Modified...) {

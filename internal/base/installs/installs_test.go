@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/git"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
 func must(t *testing.T, err error) {
@@ -44,7 +44,7 @@ func newProject(t *testing.T) *project {
 func (p *project) git(dir string, args ...string) {
 	p.Helper()
 	options := []string{"-c", "user.name=Test", "-c", "user.email=test@example.org"}
-	_, err := git.Client{Dir: dir}.Run(p.Context(), append(options, args...)...)
+	_, err := workcopy.Git{Dir: dir}.Run(p.Context(), append(options, args...)...)
 	must(p.T, err)
 }
 

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/git"
 )
 
 // Start is the commit at which the changes in a checkout begin.
@@ -150,7 +149,7 @@ func (r repository) output(args ...string) (string, error) {
 }
 
 func (r repository) command(args ...string) *exec.Cmd {
-	return git.Client{Dir: r.dir}.Command(r.ctx, args...)
+	return Git{Dir: r.dir}.Command(r.ctx, args...)
 }
 
 // GoFilesBefore returns the Go files of a checkout that may differ from a commit, each with its text in that commit.

@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/fencing"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
 )
 
@@ -108,7 +107,7 @@ func (l *Locks) mayShareOwner(a, b *histories.Operation) bool {
 
 // FencingChecker returns the checker of the tokens, which a grant need not have.
 func (l *Locks) FencingChecker() checkers.Checker {
-	return &fencing.Checker{Optional: true, MayShareOwner: l.mayShareOwner}
+	return &Fencing{Optional: true, MayShareOwner: l.mayShareOwner}
 }
 
 // holding is a lock with one of its owners.

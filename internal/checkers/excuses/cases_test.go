@@ -5,7 +5,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 )
 
@@ -42,7 +42,7 @@ func occurring(kind string, to float64) func(*checkers.Run) {
 // doubting returns the setup of a case for a row of doubts.
 func doubting(rule string) func(*checkers.Run) {
 	return func(r *checkers.Run) {
-		r.Doubts = []doubts.Doubt{{Rule: rule, Nodes: []string{"n1"}, From: checktest.Second(10), To: checktest.Second(20), Reason: "it may be"}}
+		r.Doubts = []grounds.Doubt{{Rule: rule, Nodes: []string{"n1"}, From: checktest.Second(10), To: checktest.Second(20), Reason: "it may be"}}
 	}
 }
 
@@ -90,22 +90,22 @@ func ExcusingCases() []ExcusingCase {
 		{Rule: "bypassed-cut", Events: cut, Setup: func(r *checkers.Run) { r.LinksUnused = true }, OfLiveness: "-x- -x-"},
 		{Rule: "bypassed-cut", Events: cut},
 		{Rule: "bypassed-cut", Events: checktest.StepOf("pause"), Setup: func(r *checkers.Run) { r.LinksUnused = true }},
-		{Rule: doubts.MissingBeginning, Setup: doubting(doubts.MissingBeginning), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
-		{Rule: doubts.InitialZero, Setup: doubting(doubts.InitialZero), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
-		{Rule: doubts.UnstatedLease, Setup: doubting(doubts.UnstatedLease), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
-		{Rule: doubts.UncertainMeaning, Setup: doubting(doubts.UncertainMeaning), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
+		{Rule: grounds.MissingBeginning, Setup: doubting(grounds.MissingBeginning), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
+		{Rule: grounds.InitialZero, Setup: doubting(grounds.InitialZero), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
+		{Rule: grounds.UnstatedLease, Setup: doubting(grounds.UnstatedLease), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
+		{Rule: grounds.UncertainMeaning, Setup: doubting(grounds.UncertainMeaning), OfSafety: ownDuring, OfLiveness: ownDuring, OfCrash: ownDuring},
 		{Rule: "exact-trace", Setup: func(r *checkers.Run) { r.RefutedByTraces = []string{""} }, OfSafety: always},
 		{Rule: "exact-trace", Setup: func(r *checkers.Run) { r.RefutedByTraces = []string{"another"} }},
-		{Rule: doubts.DisturbedWitness, Setup: doubting(doubts.DisturbedWitness), OfSafety: ownDuring},
-		{Rule: doubts.UncheckedIndexes, Setup: doubting(doubts.UncheckedIndexes), OfSafety: ownDuring},
-		{Rule: doubts.UnknownVoters, Setup: doubting(doubts.UnknownVoters), OfSafety: ownDuring, OfLiveness: ownDuring},
-		{Rule: doubts.UnknownQuorum, Setup: doubting(doubts.UnknownQuorum), OfLiveness: ownDuring},
-		{Rule: doubts.UnrepeatedChange, Setup: doubting(doubts.UnrepeatedChange), OfSafety: ownDuring},
-		{Rule: doubts.PossibleExpiry, Setup: doubting(doubts.PossibleExpiry), OfSafety: ownDuring},
-		{Rule: doubts.FullApplication, Setup: doubting(doubts.FullApplication), OfLiveness: ownDuring},
-		{Rule: doubts.UnprovenObservation, Setup: doubting(doubts.UnprovenObservation), OfSafety: ownDuring},
-		{Rule: doubts.Mistake, Setup: doubting(doubts.Mistake), OfSafety: ownDuring, OfLiveness: ownDuring},
-		{Rule: doubts.MistakenStart, Setup: doubting(doubts.MistakenStart), OfCrash: ownDuring},
+		{Rule: grounds.DisturbedWitness, Setup: doubting(grounds.DisturbedWitness), OfSafety: ownDuring},
+		{Rule: grounds.UncheckedIndexes, Setup: doubting(grounds.UncheckedIndexes), OfSafety: ownDuring},
+		{Rule: grounds.UnknownVoters, Setup: doubting(grounds.UnknownVoters), OfSafety: ownDuring, OfLiveness: ownDuring},
+		{Rule: grounds.UnknownQuorum, Setup: doubting(grounds.UnknownQuorum), OfLiveness: ownDuring},
+		{Rule: grounds.UnrepeatedChange, Setup: doubting(grounds.UnrepeatedChange), OfSafety: ownDuring},
+		{Rule: grounds.PossibleExpiry, Setup: doubting(grounds.PossibleExpiry), OfSafety: ownDuring},
+		{Rule: grounds.FullApplication, Setup: doubting(grounds.FullApplication), OfLiveness: ownDuring},
+		{Rule: grounds.UnprovenObservation, Setup: doubting(grounds.UnprovenObservation), OfSafety: ownDuring},
+		{Rule: grounds.Mistake, Setup: doubting(grounds.Mistake), OfSafety: ownDuring, OfLiveness: ownDuring},
+		{Rule: grounds.MistakenStart, Setup: doubting(grounds.MistakenStart), OfCrash: ownDuring},
 		{Rule: checkers.RuleEndedLease, Events: checktest.StepOf("clock"), Assumes: checkers.SteadyClocks, OfSafety: "-x- -x-"},
 		{Rule: "possible-lease-end", Events: checktest.StepOf("pause"), Assumes: checkers.NoFaultYet, OfSafety: fromThen},
 		{Rule: checkers.RuleEndedLease, Events: checktest.StepOf("pause"), Assumes: checkers.SteadyClocks},

@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/windows"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 )
 
@@ -31,7 +30,7 @@ type row struct {
 	// allowsExit is set if the reason names a fault, and continues the words "a process may exit".
 	allowsExit bool
 
-	// isDoubt is set if the reason comes from a [doubts.Doubt], whose author has worded the advice for its case.
+	// isDoubt is set if the reason comes from a [grounds.Doubt], whose author has worded the advice for its case.
 	isDoubt bool
 	// what describes the findings that the row covers, for docs/checkers.md.
 	what string
@@ -219,53 +218,53 @@ var table = []row{
 		what: "An earlier fault breaks an assumption of Raft, and its damage may have spread to the node of the " +
 			"finding. The promise `empty-node` limits this.",
 	},
-	doubtRow(doubts.MissingBeginning, everyClass,
+	doubtRow(grounds.MissingBeginning, everyClass,
 		"check the whole history",
 		"A history file lacks its beginning, and an operation in the missing part may explain the violation."),
-	doubtRow(doubts.InitialZero, everyClass,
+	doubtRow(grounds.InitialZero, everyClass,
 		"set `--initial`",
 		"A history file would be valid if its registers began with 0, but `--initial` is not set."),
-	doubtRow(doubts.UnstatedLease, everyClass,
+	doubtRow(grounds.UnstatedLease, everyClass,
 		"set `--lease`",
 		"Two clients hold a lock in a history file that mentions a lease, and `--lease` is not set."),
-	doubtRow(doubts.UncertainMeaning, everyClass,
+	doubtRow(grounds.UncertainMeaning, everyClass,
 		"state in the history what each result means",
 		"A history file does not state what a result means or whether a read is final, and the violation depends "+
 			"on that."),
-	doubtRow(doubts.DisturbedWitness, onlySafety,
+	doubtRow(grounds.DisturbedWitness, onlySafety,
 		"settle the exit or the loss of that node first",
 		"The statuses of some nodes suggest a violation, but one of these nodes exited, or lost its host or data, "+
 			"before Capsize could confirm the violation."),
-	doubtRow(doubts.UncheckedIndexes, onlySafety,
+	doubtRow(grounds.UncheckedIndexes, onlySafety,
 		"check `status.last` and `status.commit` with `checker conform`",
 		"The statuses show a violation, but the run could not test whether `status.last` and `status.commit` select "+
 			"the right indexes."),
-	doubtRow(doubts.UnknownVoters, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
+	doubtRow(grounds.UnknownVoters, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"add `members.list` to the system file",
 		"The finding depends on who votes, and the "+
 			"system may have changed its members by itself."),
-	doubtRow(doubts.UnknownQuorum, onlyLiveness,
+	doubtRow(grounds.UnknownQuorum, onlyLiveness,
 		"add `members.list` to the system file",
 		"Some nodes do not serve, but they may not form a quorum, because the members have changed without a request."),
-	doubtRow(doubts.UnrepeatedChange, onlySafety,
+	doubtRow(grounds.UnrepeatedChange, onlySafety,
 		"name a field that may change in `local-fields`",
 		"An application's answer changed in one failover, but stayed the same when Capsize repeated the failover."),
-	doubtRow(doubts.PossibleExpiry, onlySafety,
+	doubtRow(grounds.PossibleExpiry, onlySafety,
 		"run the test without the clock fault",
 		"A value is missing after a clock fault, and the application may have let that value expire."),
-	doubtRow(doubts.FullApplication, onlyLiveness,
+	doubtRow(grounds.FullApplication, onlyLiveness,
 		"give that answer a rule with `means: refused`",
 		"A quorum has stored no new value, but the application may be full, because it rejects new values even after "+
 			"healing."),
-	doubtRow(doubts.UnprovenObservation, onlySafety,
+	doubtRow(grounds.UnprovenObservation, onlySafety,
 		"state `flexible-quorums` or `manages-members`, or run the rule again",
 		"A script saw what its rule forbids, but a "+
 			"late status, an incomplete cut or another kind of quorum may explain that."),
-	doubtRow(doubts.Mistake, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
+	doubtRow(grounds.Mistake, []checkers.Class{checkers.ClassSafety, checkers.ClassLiveness},
 		"correct the line that `mistake` in verdict.json names",
 		"The run has revealed a mistake in the setup, such as a wrong line in the system file, and the finding "+
 			"depends on that mistake."),
-	doubtRow(doubts.MistakenStart, onlyCrash,
+	doubtRow(grounds.MistakenStart, onlyCrash,
 		"correct the line that `mistake` in verdict.json names",
 		"A node crashes after a restart or a membership change, and a mistake in the setup may have given it a wrong "+
 			"command."),

@@ -5,7 +5,6 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 )
 
@@ -29,7 +28,7 @@ func TestAGuessGivesAtBestUnknown(t *testing.T) {
 					t.Errorf("%+v makes a finding of %s %s", excuse, class, result.EffectiveVerdict())
 				}
 			}
-			guess := ExcusingCase{Setup: func(r *checkers.Run) { r.Doubts = []doubts.Doubt{{Rule: c.Rule, Reason: "it may be"}} }}
+			guess := ExcusingCase{Setup: func(r *checkers.Run) { r.Doubts = []grounds.Doubt{{Rule: c.Rule, Reason: "it may be"}} }}
 			if judgeCase(guess, class).EffectiveVerdict() == checkers.Valid {
 				t.Errorf("a doubt that names %s makes a finding of %s valid", c.Rule, class)
 			}

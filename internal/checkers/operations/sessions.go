@@ -7,7 +7,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/checkers/sessions"
 )
 
 // Sessions checks the four session guarantees of each process by the revisions in the answers: see package sessions.
@@ -33,8 +32,8 @@ func (s *Sessions) CheckFile(ctx context.Context, run *checkers.Run, path string
 // compareSessions compares the operations of each process, and counts those with a revision. It adds each key that a
 // client may have deleted to deleted, and takes a read that finds nothing there for one without a revision. That rests
 // on the recorded delete: if a key was never deleted, a read that finds nothing counts as older than every write.
-func compareSessions(run *checkers.Run, all source, deleted map[string]bool) (_ sessions.Result, known int, err error) {
-	checker := sessions.New(sessions.Options{OneOrder: true})
+func compareSessions(run *checkers.Run, all source, deleted map[string]bool) (_ result, known int, err error) {
+	checker := New(Options{OneOrder: true})
 	several := judging.AllowedValues(run, 0)("") > 1
 	err = all(func(op *histories.Operation) {
 		if op.F == "delete" && op.Type != histories.Fail {
@@ -44,7 +43,7 @@ func compareSessions(run *checkers.Run, all source, deleted map[string]bool) (_ 
 			known += int(min(op.Revision, 1))
 			version := seen(op)
 			if !version.Write && op.Output.IsNil() && deleted[op.Key] {
-				version.Version = sessions.Unknown
+				version.Version = unknown
 			}
 			if version.Order = op.Group; several && op.Group == "" { // Each Raft group counts its own revisions.
 				version.Order = op.Key
@@ -76,7 +75,7 @@ func (s *Sessions) judge(run *checkers.Run, all source) (checkers.Result, error)
 		return checkers.Result{}, err
 	}
 	found := checkers.NewFindings(run, comparedPairs)
-	for _, g := range sessions.Guarantees {
+	for _, g := range guarantees {
 		found.Count(comparedPairs, checked.Compared[g])
 	}
 	for _, v := range checked.Violations {
@@ -98,17 +97,17 @@ func (s *Sessions) judge(run *checkers.Run, all source) (checkers.Result, error)
 func guaranteed(op *histories.Operation) bool { return op.Type == histories.OK && !op.Stale }
 
 // seen returns the version that an operation read or wrote.
-func seen(op *histories.Operation) sessions.Op {
+func seen(op *histories.Operation) Op {
 	reads := op.F == "read"
 	version := op.Revision
 	if version <= 0 && (!reads || !op.Output.IsNil()) { // An empty read is older than all writes.
-		version = sessions.Unknown
+		version = unknown
 	}
-	return sessions.Op{Session: op.Process, Key: op.Key, Write: !reads, Version: version}
+	return Op{Session: op.Process, Key: op.Key, Write: !reads, Version: version}
 }
 
 // concerned returns the operations of violations, by their index in the checker's input.
-func concerned(all source, violations []sessions.Violation) (map[int]histories.Operation, error) {
+func concerned(all source, violations []violation) (map[int]histories.Operation, error) {
 	operations := make(map[int]histories.Operation)
 	if len(violations) == 0 {
 		return operations, nil

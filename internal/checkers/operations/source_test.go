@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // revised is a history of registers whose revisions are sometimes wrong.
@@ -96,7 +96,7 @@ func TestTransactionsInAFileAreJudgedLikeTheirHistory(t *testing.T) {
 	for seed := range uint64(100) {
 		run := &checkers.Run{History: appended(rand.New(rand.NewPCG(seed, 1)))}
 		want := new(Transactions).Check(t.Context(), run)
-		got, err := new(Transactions).CheckFile(t.Context(), &checkers.Run{}, written.File(t, run.History))
+		got, err := new(Transactions).CheckFile(t.Context(), &checkers.Run{}, checktest.WrittenFile(t, run.History))
 		if diff := cmp.Diff(want, got, cmp.Comparer(histories.Value.Equal)); err != nil || diff != "" {
 			t.Fatalf("seed %d: %v: (-history +file)\n%s", seed, err, diff)
 		}
@@ -112,7 +112,7 @@ func TestAFileIsJudgedLikeItsHistory(t *testing.T) {
 	verdicts := make(map[checkers.Verdict]int)
 	for seed := range uint64(100) {
 		run := &checkers.Run{History: revised(rand.New(rand.NewPCG(seed, 1)))}
-		path := written.File(t, run.History)
+		path := checktest.WrittenFile(t, run.History)
 		for _, c := range []checkers.Checker{&Sessions{}, &Revisions{}} {
 			want := c.Check(t.Context(), run)
 			got, err := c.(fileChecker).CheckFile(t.Context(), &checkers.Run{}, path)

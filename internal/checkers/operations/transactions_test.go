@@ -7,8 +7,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/transactions"
-	"github.com/capsize-raft/capsize/internal/checkers/written"
 )
 
 // writesAndReads is a history in which one process writes a register and reads it, again and again.
@@ -46,7 +46,7 @@ func TestOnlyAProofIsValidByDefault(t *testing.T) {
 }
 
 func TestReadingTransactionsObeysTheTimeout(t *testing.T) {
-	path := written.File(t, writesAndReads(5000))
+	path := checktest.WrittenFile(t, writesAndReads(5000))
 	for timeout, want := range map[time.Duration]checkers.Verdict{time.Nanosecond: checkers.Unknown, time.Hour: checkers.Valid} {
 		r, err := (&Transactions{Limits: checkers.Limits{Timeout: timeout}}).CheckFile(t.Context(), &checkers.Run{}, path)
 		if err != nil || r.Verdict != want || strings.Contains(r.Summary, "before all transactions") != (want == checkers.Unknown) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // scattered returns transactions with random times, each on one of three pairs of keys.
@@ -36,7 +36,7 @@ func scattered(random *rand.Rand) *History {
 
 func TestPartsAreDecidedAsTheWholeInEveryModel(t *testing.T) {
 	outcomes := make(map[Outcome]int)
-	for seed := range soak.Count(t, 2000) {
+	for seed := range checktest.SoakCount(t, 2000) {
 		h := scattered(rand.New(rand.NewPCG(6, uint64(seed))))
 		for _, isolation := range []Isolation{Serial, Snapshot, Committed} {
 			for _, order := range []Order{AnyOrder, ProcessOrder, RealTime} {

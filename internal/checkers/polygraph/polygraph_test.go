@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // store describes a simulated store, which runs transactions one after the other.
@@ -120,7 +120,7 @@ func satisfiable(r Result) bool {
 // These histories are long enough to need guesses and conflicts, which those of the checkers' own tests seldom do.
 func TestTheSearchAgreesWithBruteForce(t *testing.T) {
 	outcomes := make(map[Outcome]int)
-	for seed := range soak.Count(t, 600) {
+	for seed := range checktest.SoakCount(t, 600) {
 		random := rand.New(rand.NewPCG(1, uint64(seed)))
 		h := store{
 			txns: 8 + random.IntN(20), processes: 2 + random.IntN(4), keys: 1 + random.IntN(4), accesses: 3,

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // quorums follows the recorded faults, and finds the quorum that must serve.
@@ -29,7 +29,7 @@ import (
 type quorums struct {
 	nodes   []string
 	effects histories.FaultEffects
-	traits  traits.Declared
+	traits  declared.Traits
 	// copies is how many nodes hold a copy of the data.
 	copies int
 	// partial is true if the system serves although other nodes reach a part of the quorum.
@@ -211,7 +211,7 @@ func (q *quorums) serving() serving {
 			return serving{}
 		case effect.Silences && tookEffect:
 			mark(c.silent, fault.Nodes)
-		case q.effects.StallsDisk(fault) && q.traits.Promises(traits.StalledDisk):
+		case q.effects.StallsDisk(fault) && q.traits.Promises(declared.StalledDisk):
 			// Without that promise the others need not serve, because these nodes may still send heartbeats.
 			mark(c.silent, fault.Nodes)
 		default:

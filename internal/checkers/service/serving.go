@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // QuorumServes checks that the cluster serves while faults last: wherever they leave a connected quorum of running
@@ -90,11 +90,11 @@ func (s *QuorumServes) check(run *checkers.Run, copies int, sparse, isOneGroup b
 	}
 	result := checkers.JudgeServing(evidence, len(run.Nodes))
 	isStall := func(e histories.Event) bool { return run.Faults.StallsDisk(e.Fault) }
-	if !result.Skipped() || run.Traits.Promises(traits.StalledDisk) || !slices.ContainsFunc(run.History, isStall) {
+	if !result.Skipped() || run.Traits.Promises(declared.StalledDisk) || !slices.ContainsFunc(run.History, isStall) {
 		return result
 	}
 	// A stalled disk is the reason for the skip if the promise would have let a fault last long enough.
-	sent.Traits.Survives = append(slices.Clone(run.Traits.Survives), traits.StalledDisk)
+	sent.Traits.Survives = append(slices.Clone(run.Traits.Survives), declared.StalledDisk)
 	if evidence.Longest <= s.Bound && follow(new(quorumWatch)).Longest > s.Bound {
 		return checkers.Skipped(checkers.NeedStalledDisk, "Raft does not demand service while a disk is stalled", evidence)
 	}

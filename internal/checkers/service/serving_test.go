@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/checktest"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 func judged(o *checktest.Outage, t *testing.T, checker *QuorumServes) (checkers.Result, *checkers.ServingEvidence) {
@@ -160,10 +160,10 @@ func TestTheOthersMustServeBesideAStalledDiskOnlyIfThatIsPromised(t *testing.T) 
 		verdict  checkers.Verdict
 		needs    checkers.Need
 	}{
-		"the promise is broken": {"stall", []string{traits.StalledDisk}, nil, checkers.Invalid, ""},
-		"the promise is kept":   {"stall", []string{traits.StalledDisk}, []string{"n1"}, checkers.Valid, ""},
+		"the promise is broken": {"stall", []string{declared.StalledDisk}, nil, checkers.Invalid, ""},
+		"the promise is kept":   {"stall", []string{declared.StalledDisk}, []string{"n1"}, checkers.Valid, ""},
 		"nothing is promised":   {"stall", nil, nil, checkers.Valid, checkers.NeedStalledDisk},
-		"the disk is only slow": {"slow", []string{traits.StalledDisk}, nil, checkers.Valid, checkers.NeedLongerFaults},
+		"the disk is only slow": {"slow", []string{declared.StalledDisk}, nil, checkers.Valid, checkers.NeedLongerFaults},
 	} {
 		o := &checktest.Outage{Nodes: []string{"n1", "n2", "n3"}}
 		o.Clients(0, 2, o.Nodes...)

@@ -11,7 +11,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/capsize-raft/capsize/internal/base/compression"
-	"github.com/capsize-raft/capsize/internal/base/zstdframe"
 )
 
 const (
@@ -128,7 +127,7 @@ func (t *Text) frames() error {
 		if frame.FrameContentSize > maxFrame || len(t.pieces) == maxFrames {
 			return errInOnePiece
 		}
-		end, err := zstdframe.End(s.file, s.size, at, frame)
+		end, err := compression.ZstdFrameEnd(s.file, s.size, at, frame)
 		if err == nil && !frame.HasFCS && end-at > maxUnsized {
 			return errInOnePiece
 		}

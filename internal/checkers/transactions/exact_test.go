@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // readsCommitted reports whether the transactions have an order of commits in which each read returns, below the writes
@@ -64,7 +64,7 @@ var nextStronger = map[Model]Model{
 
 func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
 	refuted, bySearch := make(map[Model]int), 0
-	for seed := range soak.Count(t, 3000) {
+	for seed := range checktest.SoakCount(t, 3000) {
 		rng := rand.New(rand.NewPCG(4, uint64(seed)))
 		txns := small(rng, seed%3 > 0, rng.IntN(2) == 0)
 		if len(txns) > 5 {
@@ -112,7 +112,7 @@ func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
 
 func TestLongerHistoriesOfCorrectStoresAreProven(t *testing.T) {
 	const fewer = 100 // than in the other tests, because each history is about that many times longer
-	for seed := range max(24, soak.Count(t, 24*fewer)/fewer) {
+	for seed := range max(24, checktest.SoakCount(t, 24*fewer)/fewer) {
 		rng := rand.New(rand.NewPCG(5, uint64(seed)))
 		p := plan{
 			discipline: discipline(seed % int(readUncommitted)), registers: seed%4 > 0, txns: 300, clients: 2 + rng.IntN(6),

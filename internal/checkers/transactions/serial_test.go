@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/polygraph"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
 )
 
 // indexed returns a check of strict serializability that is ready to search for an order.
@@ -26,7 +26,7 @@ func indexed(txns []Txn) *check {
 
 func TestASerialOrderIsFoundIfAndOnlyIfThePolygraphHasOne(t *testing.T) {
 	outcomes := make(map[polygraph.Outcome]int)
-	for seed := range soak.Count(t, 3000) {
+	for seed := range checktest.SoakCount(t, 3000) {
 		rng := rand.New(rand.NewPCG(11, uint64(seed)))
 		txns := simulate(plan{
 			discipline: discipline(seed % int(readUncommitted)), registers: true, txns: 5 + rng.IntN(40),

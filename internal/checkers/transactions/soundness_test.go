@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func randomPlan(rng *rand.Rand) plan {
@@ -17,7 +17,7 @@ func randomPlan(rng *rand.Rand) plan {
 
 func TestAStoreThatKeepsItsPromiseIsNeverAccused(t *testing.T) {
 	accused := make(map[discipline]map[Model]int)
-	for seed := range soak.Count(t, 20000) {
+	for seed := range checktest.SoakCount(t, 20000) {
 		rng := rand.New(rand.NewPCG(1, uint64(seed)))
 		p := randomPlan(rng)
 		txns := simulate(p, rng)
@@ -144,7 +144,7 @@ var decided = []Model{
 func TestWhatIsRuledOutIsSoByBruteForce(t *testing.T) {
 	for _, registers := range []bool{false, true} {
 		ruledOut, missed := make(map[Model]int), make(map[Model]int)
-		for seed := range soak.Count(t, 60000) {
+		for seed := range checktest.SoakCount(t, 60000) {
 			rng := rand.New(rand.NewPCG(2, uint64(seed)))
 			txns := small(rng, registers, rng.IntN(2) == 0)
 			compareWithTruth(t, txns, ruledOut, missed)
@@ -214,7 +214,7 @@ func allRead(txns []Txn) bool {
 func TestNothingIsMissedInListsThatAreReadAtLast(t *testing.T) {
 	ruledOut, missed := make(map[Model]int), make(map[Model]int)
 	looked := 0
-	for seed := range soak.Count(t, 40000) {
+	for seed := range checktest.SoakCount(t, 40000) {
 		rng := rand.New(rand.NewPCG(3, uint64(seed)))
 		txns := small(rng, false, true)
 		if !allRead(txns) {

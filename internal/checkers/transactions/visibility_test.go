@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/polygraph"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
 )
 
 // byVisibility are the models that [visible] decides.
@@ -133,7 +133,7 @@ func ofPartialViews(rng *rand.Rand, m Model, registers bool) []Txn {
 
 func TestModelsBelowSnapshotIsolationAreDecidedAsByBruteForce(t *testing.T) {
 	held, refuted, open := make(map[Model]int), make(map[Model]int), make(map[bool]int)
-	count := soak.Count(t, 1000)
+	count := checktest.SoakCount(t, 1000)
 	for seed := range count {
 		rng := rand.New(rand.NewPCG(6, uint64(seed)))
 		txns := ofPartialViews(rng, byVisibility[max(0, rng.IntN(8)-3)], seed%2 == 0)
@@ -270,7 +270,7 @@ func hasMonotonicViews(txns []Txn, order []commit) bool {
 
 func TestMonotonicAtomicViewIsProvenAsByBruteForce(t *testing.T) {
 	onlyMonotonic, notProven := 0, 0
-	for seed := range soak.Count(t, 3000) {
+	for seed := range checktest.SoakCount(t, 3000) {
 		rng := rand.New(rand.NewPCG(8, uint64(seed)))
 		txns := ofPartialViews(rng, ReadAtomic, seed%2 == 0)
 		corrupt(rng, txns)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 
+	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/clusters/subnets"
 )
 
 // subnetTries is how often a subnet is chosen, because another run may take it while it is free.
@@ -74,7 +74,7 @@ func (c *Cluster) Readdress(ctx context.Context, name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.nodes[slices.Index(c.Nodes(), name)]
-	address, err := subnets.Next(c.subnet, lists.Map(c.nodes, func(n *node) string { return n.address }), &c.newest)
+	address, err := clusters.NextAddress(c.subnet, lists.Map(c.nodes, func(n *node) string { return n.address }), &c.newest)
 	if err != nil {
 		return err
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/capsize-raft/capsize/internal/base/owner"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
 )
 
 // CleanOptions configure Clean.
@@ -72,7 +72,7 @@ func Remains(ctx context.Context) (names []string, err error) {
 
 // selects reports whether to remove what has these labels.
 func (o CleanOptions) selects(labels map[string]string) bool {
-	return o.Force || !owner.MayBeAlive(labels[labelChecker])
+	return o.Force || !remains.OwnerMayBeAlive(labels[labelChecker])
 }
 
 func all(map[string]string) bool { return true }

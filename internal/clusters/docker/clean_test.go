@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/owner"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
 )
 
 func TestCleanRemovesADeadRunAndLeavesALiveOneAndForeignOnes(t *testing.T) {
@@ -23,7 +23,7 @@ func TestCleanRemovesADeadRunAndLeavesALiveOneAndForeignOnes(t *testing.T) {
 		docker(t, slices.Concat([]string{"run", "-d", "--network", "capsize-" + run, "--name", "capsize-" + run + "-n1"}, labels, []string{nodeImage, "sleep", "1000"})...)
 		t.Cleanup(func() { _ = exec.Command("docker", "rm", "-f", "capsize-"+run+"-n1").Run() })
 	}
-	create(dead, labels(dead, owner.Self()+"0")) // an earlier process with the same ID
+	create(dead, labels(dead, remains.Owner()+"0")) // an earlier process with the same ID
 	create(elsewhere, labels(elsewhere, "elsewhere/1/1"))
 	create(lookalike, nil) // in name only
 
@@ -41,7 +41,7 @@ func TestCleanRemovesADeadRunAndLeavesALiveOneAndForeignOnes(t *testing.T) {
 			t.Errorf("it removed %v, not %s", removed, name)
 		}
 	}
-	if left := remains(t, engine, dead); len(left) > 0 {
+	if left := leftovers(t, engine, dead); len(left) > 0 {
 		t.Errorf("of the dead run %v is left", left)
 	}
 	for _, run := range []string{live, elsewhere, lookalike} {
@@ -72,7 +72,7 @@ func TestContainersThatAreBeingRemovedAreWaitedFor(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if left := remains(t, engine, c.options.Run); len(left) > 0 {
+	if left := leftovers(t, engine, c.options.Run); len(left) > 0 {
 		t.Errorf("%v is left", left)
 	}
 }
@@ -80,7 +80,7 @@ func TestContainersThatAreBeingRemovedAreWaitedFor(t *testing.T) {
 // Force would affect the clusters of other runs on this machine, so the test only checks what it
 // selects.
 func TestOnlyForceRemovesARunThatGoesOn(t *testing.T) {
-	alive := map[string]string{labelChecker: owner.Self()}
+	alive := map[string]string{labelChecker: remains.Owner()}
 	if (CleanOptions{}).selects(alive) || !(CleanOptions{Force: true}).selects(alive) {
 		t.Error("a run that goes on is chosen without force, or not with it")
 	}

@@ -24,7 +24,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/owner"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
 	hosts "github.com/capsize-raft/capsize/internal/clusters/ssh"
 )
 
@@ -189,7 +189,7 @@ func (c *Cluster) create(ctx context.Context) error {
 func (c *Cluster) prefix() string { return "capsize-" + c.options.Run }
 
 func (c *Cluster) labels() map[string]string {
-	return map[string]string{labelOurs: "true", labelRun: c.options.Run, labelCluster: c.id, labelChecker: owner.Self()}
+	return map[string]string{labelOurs: "true", labelRun: c.options.Run, labelCluster: c.id, labelChecker: remains.Owner()}
 }
 
 // createNetwork creates a bridge for this cluster alone. If this machine reaches the containers, the

@@ -61,7 +61,7 @@ func start(t testing.TB, nodes int) *Cluster {
 }
 
 // remains returns the names of the containers and networks of a run.
-func remains(t *testing.T, engine *engine, run string) (names []string) {
+func leftovers(t *testing.T, engine *engine, run string) (names []string) {
 	t.Helper()
 	label := filters.NewArgs(filters.Arg("label", labelRun+"="+run))
 	containers, err := engine.ContainerList(context.Background(), container.ListOptions{All: true, Filters: label})
@@ -149,13 +149,13 @@ func TestAClusterOfContainersTakesFilesRunsProgramsAndLeavesNothing(t *testing.T
 		}
 	}
 	run := c.options.Run
-	if names := remains(t, engine, run); len(names) != 6 || !slices.Contains(names, "/capsize-"+run+"-n1") || !slices.Contains(names, "capsize-"+run) {
+	if names := leftovers(t, engine, run); len(names) != 6 || !slices.Contains(names, "/capsize-"+run+"-n1") || !slices.Contains(names, "capsize-"+run) {
 		t.Errorf("it consists of %v", names)
 	}
 	if err := c.Close(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if left := remains(t, engine, run); len(left) > 0 {
+	if left := leftovers(t, engine, run); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 }
@@ -242,7 +242,7 @@ func TestAClusterThatIsCancelledInTheMiddleLeavesNothing(t *testing.T) {
 		} else if !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("cancelled after %s: %v", after, err)
 		}
-		if left := remains(t, engine, run); len(left) > 0 {
+		if left := leftovers(t, engine, run); len(left) > 0 {
 			t.Errorf("cancelled after %s: left %v", after, left)
 		}
 	}
@@ -263,12 +263,12 @@ func TestTwoClustersWithOneIDDoNotTouchEachOther(t *testing.T) {
 	engine := needEngine(t)
 	t.Parallel()
 	c := start(t, 1)
-	before := remains(t, engine, c.options.Run)
+	before := leftovers(t, engine, c.options.Run)
 	_, err := New(t.Context(), options(c.options.Run, 2))
 	if err == nil || !strings.Contains(err.Error(), "the name is in use") || !strings.Contains(err.Error(), "checker clean") {
 		t.Errorf("a run whose id is in use: %v", err)
 	}
-	if after := remains(t, engine, c.options.Run); !slices.Equal(before, after) || len(after) != 2 {
+	if after := leftovers(t, engine, c.options.Run); !slices.Equal(before, after) || len(after) != 2 {
 		t.Errorf("the first run had %v and has %v", before, after)
 	}
 	if got := runOn(t, c.Host("n1"), "echo", "here"); got != "here" {
@@ -321,7 +321,7 @@ func TestAPausedContainerHangsNoCall(t *testing.T) {
 	testenv.Returns(t, "a call on a paused container", calls.Wait)
 	// Close reports that the agent's session broke off. What counts is that nothing is left.
 	testenv.Returns(t, "Close", func() { _ = c.Close(t.Context()) })
-	if left := remains(t, engine, c.options.Run); len(left) > 0 {
+	if left := leftovers(t, engine, c.options.Run); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 }
@@ -364,7 +364,7 @@ func TestAContainerThatEndsAtOnceIsReportedWithItsLog(t *testing.T) {
 	if strings.Contains(fmt.Sprint(err), sshdLimit.String()) {
 		t.Errorf("the exit was noticed only when the wait for sshd timed out: %v", err)
 	}
-	if left := remains(t, engine, o.Run); len(left) > 0 {
+	if left := leftovers(t, engine, o.Run); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 }

@@ -3,8 +3,8 @@ package kubernetes
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/internal/base/owner"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
 )
 
 // Clean removes the Jobs and pods of runs whose checker on this machine has ended, without waiting until they expire,
@@ -16,7 +16,7 @@ func Clean(ctx context.Context, client kubectl.Client, force bool) (removed []st
 	}
 	gone := make(map[string]bool) // by run
 	for _, job := range jobs.Items {
-		if !force && owner.MayBeAlive(job.Metadata.Annotations[kubectl.AnnotationChecker]) {
+		if !force && remains.OwnerMayBeAlive(job.Metadata.Annotations[kubectl.AnnotationChecker]) {
 			continue
 		}
 		if run := job.Metadata.Labels[kubectl.LabelRun]; !gone[run] {

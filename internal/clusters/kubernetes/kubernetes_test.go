@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/base/owner"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
 )
 
 var update = flag.Bool("update", false, "write the manifests in testdata, which ci/kubernetes must then validate")
@@ -141,7 +141,7 @@ func TestAMissingKubectlIsNamed(t *testing.T) {
 
 func TestCleanRemovesTheJobsOfEndedCheckers(t *testing.T) {
 	s, client := newStandIn(t), testOptions(nil).Client
-	for run, checker := range map[string]string{"live": owner.Self(), "ended": owner.Self() + "0", "far": "elsewhere/1/1"} {
+	for run, checker := range map[string]string{"live": remains.Owner(), "ended": remains.Owner() + "0", "far": "elsewhere/1/1"} {
 		metadata := kubectl.Metadata(run, run)
 		metadata["annotations"] = kubectl.Object{kubectl.AnnotationChecker: checker}
 		must(t, client.Create(t.Context(), kubectl.Object{"metadata": metadata}))

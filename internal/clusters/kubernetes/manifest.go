@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/clusters/kubernetes/kubectl"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Privileges are what a pod may do.
@@ -113,7 +113,7 @@ func (c *Cluster) template(p *pod) kubectl.Object {
 		kubectl.Object{"name": volume["name"], "subPath": hostsFile, "mountPath": "/etc/hosts"})
 	if c.options.FixedData != "" {
 		node["volumeMounts"] = append(node["volumeMounts"].([]kubectl.Object), kubectl.Object{
-			"name": volume["name"], "subPath": path.Join(path.Base(nodeDir), fixedpaths.Data), "mountPath": c.options.FixedData,
+			"name": volume["name"], "subPath": path.Join(path.Base(nodeDir), declared.FixedData), "mountPath": c.options.FixedData,
 		})
 	}
 	template := kubectl.Template(c.labels(p), kubectl.Object{

@@ -18,9 +18,9 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/clusters"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/clusters/tunnel"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // Options configure a cluster.
@@ -257,7 +257,7 @@ func (c *Cluster) Links(to string) []clusters.Link { return c.links[to] }
 // Close ends the attached programs and removes the hosts' directories, unless they are to be kept.
 func (c *Cluster) Close(ctx context.Context) error {
 	hosts := slices.Collect(maps.Values(c.hosts))
-	closeErr := each.Do(hosts, func(h *host) error { return h.sessions.Close() })
+	closeErr := wait.ForEach(hosts, func(h *host) error { return h.sessions.Close() })
 	problems := []error{closeErr}
 	ctx, cancel := clusters.WithGrace(ctx, removeInterruptedLimit, removeLimit)
 	defer cancel()

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/clusters/subnets"
 	"github.com/capsize-raft/capsize/internal/clusters/tunnel"
 )
 
@@ -98,7 +97,7 @@ func (c *Cluster) Readdress(ctx context.Context, node string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.network
-	address, err := subnets.Next(netip.MustParsePrefix(s.subnet+".0/24"), s.addresses, &s.newest)
+	address, err := clusters.NextAddress(netip.MustParsePrefix(s.subnet+".0/24"), s.addresses, &s.newest)
 	if err != nil {
 		return err
 	}

@@ -19,8 +19,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/clusters/tunnel"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // root is the default directory for all runs on a host.
@@ -155,7 +155,7 @@ func (c *Cluster) Reconnect(ctx context.Context, machine Machine) error {
 
 // everyHost runs a function for all hosts in parallel, and returns all errors.
 func (c *Cluster) everyHost(do func(*host) error) error {
-	return each.Do(c.nodes, func(node string) error { return do(c.host(node)) })
+	return wait.ForEach(c.nodes, func(node string) error { return do(c.host(node)) })
 }
 
 // Kind returns "ssh", or the kind from the options.

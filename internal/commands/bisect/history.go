@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
 // maxSubject limits the subject of a commit, which is text from others.
@@ -31,7 +31,7 @@ type history struct {
 
 // readHistory reads the commits between two revisions from a repository.
 func readHistory(ctx context.Context, repository, good, bad string) (h *history, err error) {
-	in := git.Client{Dir: repository}
+	in := workcopy.Git{Dir: repository}
 	shallow, err := in.Run(ctx, "rev-parse", "--is-shallow-repository")
 	if err != nil {
 		return nil, fmt.Errorf("read the repository %s: %w", repository, err)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
@@ -82,13 +81,13 @@ func (w *workTree) checkOut(ctx context.Context, source, commit string) error {
 	}
 	// The user's repository writes the files, because only it has the filters, and can fetch what a partial clone lacks.
 	index := filepath.Join(gitDir, "index")
-	writer := git.Client{Dir: source, Env: []string{"GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + index}}
+	writer := workcopy.Git{Dir: source, Env: []string{"GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + index}}
 	_, err := writer.Run(ctx, "-c", "core.sparseCheckout=false", "-c", "core.splitIndex=false", "-c", "core.fsmonitor=",
 		"read-tree", "--reset", "-u", "--no-recurse-submodules", commit)
 	if err != nil {
 		return err
 	}
-	own := git.Client{Dir: dir, Env: []string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + dir}}
+	own := workcopy.Git{Dir: dir, Env: []string{"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + dir}}
 	if _, err := own.Run(ctx, "update-ref", "--no-deref", "HEAD", commit); err != nil {
 		return err
 	}
@@ -174,7 +173,7 @@ func (w *workTree) note(text string) {
 // shareRepository creates a repository in dir with the objects and the tags of source, because builds often ask Git for
 // a version. git clone --shared would refuse to share a shallow or partial clone.
 func shareRepository(ctx context.Context, source, dir string) error {
-	from := git.Client{Dir: source}
+	from := workcopy.Git{Dir: source}
 	answer, err := from.Run(ctx, "rev-parse", "--show-object-format", "--git-common-dir")
 	if err != nil {
 		return err
@@ -199,6 +198,6 @@ func shareRepository(ctx context.Context, source, dir string) error {
 	if err != nil || tags == "" {
 		return err
 	}
-	_, err = git.Client{Dir: dir, Input: tags + "\n"}.Run(ctx, "update-ref", "--stdin")
+	_, err = workcopy.Git{Dir: dir, Input: tags + "\n"}.Run(ctx, "update-ref", "--stdin")
 	return err
 }

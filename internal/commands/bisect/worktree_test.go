@@ -10,7 +10,6 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 )
 
@@ -33,7 +32,7 @@ func newRepo(t *testing.T) repo {
 func (r repo) git(args ...string) string {
 	r.Helper()
 	options := []string{"-c", "user.name=Test", "-c", "user.email=test@example.org", "-c", "protocol.file.allow=always"}
-	out, err := git.Client{Dir: r.dir}.Run(r.Context(), append(options, args...)...)
+	out, err := workcopy.Git{Dir: r.dir}.Run(r.Context(), append(options, args...)...)
 	if err != nil {
 		r.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/systems"
@@ -259,7 +259,7 @@ func (b *bench) waitReady(ctx context.Context) error {
 		return nil
 	}
 	if limited.Err() != nil {
-		err = fmt.Errorf("after %s (%s): %w", b.Limit, stall.ReadyLimitKey, err)
+		err = fmt.Errorf("after %s (%s): %w", b.Limit, faultspec.ReadyLimitKey, err)
 	}
 	return fmt.Errorf("%w%s", err, b.lastWords(ctx, node))
 }

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/commands/draft/compose"
 	"github.com/capsize-raft/capsize/internal/commands/draft/pattern"
 )
@@ -185,7 +185,7 @@ func (w *writer) buildCommand(build compose.Build, image string) []string {
 	}
 	dockerfile := w.relative(build.Dockerfile)
 	if !files.Exists(build.Dockerfile) {
-		dockerfile = gaps.Mark("the path of the Dockerfile, which was not found")
+		dockerfile = mistakes.GapMark("the path of the Dockerfile, which was not found")
 	}
 	argv := []string{"docker", "build", "--tag=" + image, "--file=" + dockerfile}
 	if build.Target != "" {
@@ -206,7 +206,7 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 	name := s.label()
 	t, found := c.Find(s.name, lists.Map(s.texts, func(text string) string { return text[len(prefix):] }))
 	if !found {
-		return gaps.Mark("a template for " + name + ", because none gives the values of all services")
+		return mistakes.GapMark("a template for " + name + ", because none gives the values of all services")
 	}
 	if t.IsFixed {
 		c.fixed = lists.AppendNew(c.fixed, name)
@@ -224,7 +224,7 @@ func (w *writer) template(c *cluster, s setting, prefix string) string {
 	}
 	if len(lists.Set(loopback.FindAllString(t.Text, -1))) > 1 {
 		// Each node has a network of its own in a run, so such a list cannot lead to its peers.
-		t.Text = loopback.ReplaceAllString(t.Text, gaps.Mark("$0; or the .Dial of a node if it means one"))
+		t.Text = loopback.ReplaceAllString(t.Text, mistakes.GapMark("$0; or the .Dial of a node if it means one"))
 	}
 	size := regexp.MustCompile(fmt.Sprint(sizeSetting, len(c.nodes), `\b`))
 	return strings.TrimPrefix(size.ReplaceAllString(prefix+t.Text, "${1}{{len $$.Peers}}"), prefix)

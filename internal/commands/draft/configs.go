@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/commands/draft/compose"
 )
@@ -118,8 +118,8 @@ func (w *writer) writeFiles(c *cluster, copies []fileCopy) {
 		text := w.template(c, config, "")
 		w.Templates[name] = cmp.Or(text, "\n")
 		w.noteSecrets(text)
-		if gaps.In(text) {
-			name = gaps.Mark(name + ", once you have filled the gaps in that file")
+		if mistakes.GapsIn(text) {
+			name = mistakes.GapMark(name + ", once you have filled the gaps in that file")
 		}
 		w.line("  - {from: %s, to: %s, template: true}", scalar(name), scalar(config.name))
 	}

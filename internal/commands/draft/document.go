@@ -7,9 +7,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -61,9 +61,9 @@ func flowList(list []string) string { return "[" + lists.Join(list, ", ", scalar
 // gap returns the YAML for a value that is missing. It avoids quotes, which would be wrong around a number.
 func gap(missing string) string {
 	if plainWords.MatchString(missing) {
-		return gaps.Mark(missing)
+		return mistakes.GapMark(missing)
 	}
-	return scalar(gaps.Mark(missing))
+	return scalar(mistakes.GapMark(missing))
 }
 
 // oneOf joins the first candidates for a gap.

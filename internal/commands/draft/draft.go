@@ -14,9 +14,9 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -135,7 +135,7 @@ func (w *writer) finish(header string) (*Draft, error) {
 	if err := yaml.Unmarshal([]byte(w.Text), &root); err != nil {
 		return nil, fmt.Errorf("the draft is not valid YAML, which is a bug in the checker: %w", err)
 	}
-	w.Gaps = gaps.Open(&root)
+	w.Gaps = mistakes.OpenGaps(&root)
 	return &w.Draft, nil
 }
 

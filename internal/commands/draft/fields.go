@@ -9,9 +9,9 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 )
 
 // field is a scalar field of a message, or of a message within it. Its path selects it in the JSON form.
@@ -160,7 +160,7 @@ func (f field) usualValue() string {
 	case f.is(requestField):
 		return f.encode(".Request") // A server that detects duplicates would ignore a request with a used number.
 	case hasStrictValue || f.is(levelField) || f.is(scopeField) || f.is(choiceField) && f.top() == f.path:
-		return gaps.Mark(cmp.Or(oneOf(lists.Map(values, strconv.Quote)), "the "+f.path+" as JSON"))
+		return mistakes.GapMark(cmp.Or(oneOf(lists.Map(values, strconv.Quote)), "the "+f.path+" as JSON"))
 	default:
 		return ""
 	}

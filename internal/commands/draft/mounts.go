@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/commands/draft/compose"
 )
 
@@ -85,7 +85,7 @@ func (c *cluster) unifyPaths(paths []string) string {
 		return present[0]
 	}
 	if !lists.All(present, c.mentions) {
-		return gaps.Mark("one path for all nodes instead of " + few(present))
+		return mistakes.GapMark("one path for all nodes instead of " + few(present))
 	}
 	for _, s := range c.settings() {
 		for node, own := range paths {
@@ -108,7 +108,7 @@ func (w *writer) addInput(c *cluster, target string, column []compose.Mount) (co
 		c.configs = append(c.configs, setting{target, lists.Map(column, func(m compose.Mount) string { return m.Text })})
 		return nil
 	}
-	missing := []fileCopy{{gaps.Mark("one source for what the services mount at " + target), target}}
+	missing := []fileCopy{{mistakes.GapMark("one source for what the services mount at " + target), target}}
 	info, err := os.Stat(cmp.Or(sources...))
 	isComplete := len(sources) == len(c.nodes)
 	switch {

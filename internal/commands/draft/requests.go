@@ -10,9 +10,9 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/protofiles"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 )
@@ -304,7 +304,7 @@ func failureRules(answer fields, means string) (rules []string) {
 			rules = append(rules, rule(".Answer."+f.path, means))
 		case f.is(codeField) && f.isScalar() && f.Kind() != protoreflect.BoolKind:
 			successes := lists.Rank(f.enumValues(), successValue.MatchString)
-			success := gaps.Mark(cmp.Or(oneOf(successes), "the code of a success") + "; a missing key needs an earlier rule")
+			success := mistakes.GapMark(cmp.Or(oneOf(successes), "the code of a success") + "; a missing key needs an earlier rule")
 			if len(successes) == 1 {
 				success = successes[0]
 			}

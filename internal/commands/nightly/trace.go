@@ -10,10 +10,10 @@ import (
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	text "github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -201,7 +201,7 @@ func (k *tracker) goBack(ctx context.Context, f *results.NightFailure, evidence 
 //
 // The steps double instead of leading to the oldest commit at once, because a long history may have other bugs of the
 // same kind, which were fixed long ago.
-func olderCommit(ctx context.Context, repository git.Client, nights []string, failing, found string) string {
+func olderCommit(ctx context.Context, repository workcopy.Git, nights []string, failing, found string) string {
 	isOlder := func(commit string) bool { return commit != failing && isAncestor(ctx, repository, commit, failing) }
 	if older := lists.Filter(nights, isOlder); len(older) > 0 {
 		passed := len(nights) - len(older)
@@ -220,10 +220,10 @@ func olderCommit(ctx context.Context, repository git.Client, nights []string, fa
 }
 
 // repository returns the repository of the system under test.
-func (k *tracker) repository() git.Client { return git.Client{Dir: search.SourceOf(&k.test.Plan)} }
+func (k *tracker) repository() workcopy.Git { return workcopy.Git{Dir: search.SourceOf(&k.test.Plan)} }
 
 // isAncestor reports whether a commit is known to be a later one, or one of its ancestors.
-func isAncestor(ctx context.Context, repository git.Client, commit, later string) bool {
+func isAncestor(ctx context.Context, repository workcopy.Git, commit, later string) bool {
 	_, err := repository.Run(ctx, "merge-base", "--is-ancestor", "--end-of-options", commit, later)
 	return err == nil
 }

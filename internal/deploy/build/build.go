@@ -13,8 +13,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/announce"
-	"github.com/capsize-raft/capsize/internal/base/git"
 	"github.com/capsize-raft/capsize/internal/base/gobuild"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/clusters/scratch"
 )
 
@@ -87,7 +87,7 @@ func Revision(ctx context.Context, name, revision string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	checkout := git.Client{Dir: root}
+	checkout := workcopy.Git{Dir: root}
 	commit, err := checkout.Commit(ctx, revision)
 	if err != nil {
 		return "", fmt.Errorf("find the git revision %s: %w", revision, err)
@@ -109,7 +109,7 @@ func Revision(ctx context.Context, name, revision string) (string, error) {
 	if _, err := checkout.Run(ctx, "clone", "--quiet", "--shared", "--no-checkout", root, source); err != nil {
 		return "", err
 	}
-	clone := git.Client{Dir: source}
+	clone := workcopy.Git{Dir: source}
 	if _, err := clone.Run(ctx, "checkout", "--quiet", "--detach", commit); err != nil {
 		return "", err
 	}

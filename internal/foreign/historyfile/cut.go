@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/workloads/eventual"
@@ -45,11 +45,11 @@ func (h *History) assumeCut() {
 
 // explainAssumed adds a note about the processes of the prelude if a finding may name one of them.
 func (h *History) explainAssumed(j *rundir.Judgement) {
-	hasPrelude := h.cut != nil && len(h.events) > 0 && doubts.IsAssumed(h.events[0].Process)
+	hasPrelude := h.cut != nil && len(h.events) > 0 && grounds.IsAssumed(h.events[0].Process)
 	hasFinding := func(r checkers.Result) bool { return r.Verdict == checkers.Invalid || r.HasUndecidedFinding() }
 	if hasPrelude && slices.ContainsFunc(j.Results, hasFinding) {
 		j.Notes = append(j.Notes, fmt.Sprintf("a process with a number such as %d is not in the file, but stands for an "+
-			"assumed change", doubts.FirstAssumedProcess))
+			"assumed change", grounds.FirstAssumedProcess))
 	}
 }
 
@@ -87,7 +87,7 @@ const missingBeginning = "the beginning of the history is missing, and "
 func (h *History) doubtBeginning(reason string) {
 	for _, c := range h.checkers {
 		if !slices.Contains(independentOfBeginning, c.Name()) {
-			h.addDoubt(doubts.MissingBeginning, c.Name(), reason)
+			h.addDoubt(grounds.MissingBeginning, c.Name(), reason)
 		}
 	}
 }
@@ -151,7 +151,7 @@ type withoutPrelude struct{ checkers.Checker }
 // Check skips the events in front of them.
 func (w withoutPrelude) Check(ctx context.Context, run *checkers.Run) checkers.Result {
 	recorded := *run
-	first := slices.IndexFunc(run.History, func(e histories.Event) bool { return !doubts.IsAssumed(e.Process) })
+	first := slices.IndexFunc(run.History, func(e histories.Event) bool { return !grounds.IsAssumed(e.Process) })
 	recorded.History = run.History[max(0, first):]
 	return w.Checker.Check(ctx, &recorded)
 }

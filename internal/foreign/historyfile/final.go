@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -41,7 +41,7 @@ func (h *History) ending() ending {
 	change := -1
 	running := make(map[int]bool)
 	for i := range h.events {
-		if e := &h.events[i]; e.Process >= 0 && !doubts.IsAssumed(e.Process) {
+		if e := &h.events[i]; e.Process >= 0 && !grounds.IsAssumed(e.Process) {
 			running[e.Process] = e.Type != histories.Info
 			if e.F != "read" {
 				change = i
@@ -54,7 +54,7 @@ func (h *History) ending() ending {
 		e := &h.events[i]
 		before, hasRead := latest[e.Process]
 		switch {
-		case doubts.IsAssumed(e.Process):
+		case grounds.IsAssumed(e.Process):
 		case e.Process >= 0 && e.Type == histories.Invoke:
 			if hasRead {
 				end.reads[before].last = false
@@ -145,7 +145,7 @@ func (p *possiblyFinal) Check(ctx context.Context, run *checkers.Run) checkers.R
 	setFinal(marked.History, p.reads, true)
 	for _, result := range judging.JudgeAll(ctx, &marked, p.checkers) {
 		if result.Verdict == checkers.Invalid {
-			p.history.addDoubt(doubts.UncertainMeaning, p.Name(),
+			p.history.addDoubt(grounds.UncertainMeaning, p.Name(),
 				"the final reads are not marked with :final?, so that read may have come too early")
 			return result
 		}

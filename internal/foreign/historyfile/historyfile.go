@@ -38,7 +38,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/kafka"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen"
@@ -98,7 +98,7 @@ type History struct {
 	statements  []statement
 	cut         *cut // nil: the history is taken for whole
 	checkers    []checkers.Checker
-	doubts      []doubts.Doubt // about the findings of the latest check
+	doubts      []grounds.Doubt // about the findings of the latest check
 }
 
 // largeFile is the size from which a history moves to the temporary file at once, because it would do so anyway.

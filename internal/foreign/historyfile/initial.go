@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/memory"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -112,7 +112,7 @@ func (f *File) withInitialAdvice(ctx context.Context, j *rundir.Judgement) *rund
 	}
 	// The doubt covers every finding, because the second check has shown that none is left with this value.
 	reason := advice + ", or --initial " + emptyStore + " if it was empty"
-	f.doubts = append(f.doubts, doubts.Doubt{Rule: doubts.InitialZero, Reason: reason})
+	f.doubts = append(f.doubts, grounds.Doubt{Rule: grounds.InitialZero, Reason: reason})
 	return f.conclude(j.Results, &checkers.Run{History: f.events})
 }
 

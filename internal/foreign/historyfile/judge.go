@@ -21,7 +21,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/checkers/transactions"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -118,7 +118,7 @@ func (h *History) judge(ctx context.Context) (*rundir.Judgement, error) {
 
 // addDoubt records a reason that may explain each finding of one checker.
 func (h *History) addDoubt(rule, checker, reason string) {
-	h.doubts = append(h.doubts, doubts.Doubt{Rule: rule, Checkers: []string{checker}, Reason: reason})
+	h.doubts = append(h.doubts, grounds.Doubt{Rule: rule, Checkers: []string{checker}, Reason: reason})
 }
 
 // conclude makes the judgement from the results of the checkers, and from the doubts that have arisen meanwhile.

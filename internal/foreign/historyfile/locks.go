@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/exclusion"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/workloads/locks"
 )
@@ -97,8 +97,8 @@ func (h *History) doubtOverlaps(results []checkers.Result) {
 		case mention == "":
 			h.note("the lock is taken to be held until it is released; if it has a lease, " + advice)
 		default:
-			h.doubts = append(h.doubts, doubts.Doubt{
-				Rule: doubts.UnstatedLease, Checkers: []string{new(linearizability.Checker).Name()}, From: v.At, To: v.At,
+			h.doubts = append(h.doubts, grounds.Doubt{
+				Rule: grounds.UnstatedLease, Checkers: []string{new(linearizability.Checker).Name()}, From: v.At, To: v.At,
 				Nodes:  lists.Map(v.Core, func(op histories.Operation) string { return op.Node }),
 				Reason: fmt.Sprintf("the operations mention a lease (%.60q), so %s", mention, advice),
 			})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/workloads/eventual"
 )
 
@@ -64,7 +64,7 @@ func (p *prelude) lacksProcesses(orphans []histories.Event) bool {
 	present := make(map[int]bool)
 	highest := -1
 	note := func(process int) {
-		if process < doubts.FirstAssumedProcess {
+		if process < grounds.FirstAssumedProcess {
 			present[process] = true
 			highest = max(highest, process)
 		}
@@ -79,7 +79,7 @@ func (p *prelude) lacksProcesses(orphans []histories.Event) bool {
 }
 
 func (p *prelude) add(f, key string, value histories.Value) {
-	process := doubts.FirstAssumedProcess + len(p.events)
+	process := grounds.FirstAssumedProcess + len(p.events)
 	p.events = append(p.events, histories.Event{Process: process, F: f, Key: key, Value: value})
 }
 

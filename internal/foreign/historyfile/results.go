@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/foreign/stores"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -129,12 +129,12 @@ func (s *statedResults) Check(ctx context.Context, run *checkers.Run) checkers.R
 		return s.Limits.MarkIncomplete(plain)
 	case result.Verdict == checkers.Unknown:
 	case h.report.Guessed != "":
-		h.addDoubt(doubts.UncertainMeaning, s.Name(), "that assumes "+h.report.Guessed+
+		h.addDoubt(grounds.UncertainMeaning, s.Name(), "that assumes "+h.report.Guessed+
 			", so a --mapping must confirm this meaning, or ignore that part of the results")
 	case h.cut != nil:
-		h.addDoubt(doubts.MissingBeginning, s.Name(), missingBeginning+"the values that changes return may stem from it")
+		h.addDoubt(grounds.MissingBeginning, s.Name(), missingBeginning+"the values that changes return may stem from it")
 	case !slices.ContainsFunc(h.statements, hasValue):
-		h.addDoubt(doubts.UncertainMeaning, s.Name(), "no change has returned a value, so they may report none, which a "+
+		h.addDoubt(grounds.UncertainMeaning, s.Name(), "no change has returned a value, so they may report none, which a "+
 			"--mapping can ignore")
 	}
 	return result

@@ -4,13 +4,13 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/chunks"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // valueMemory has the memory for the lists and the micro-operations of values.
 type valueMemory struct {
-	lists chunks.Of[int64]
-	steps chunks.Of[histories.Micro]
+	lists lists.Chunks[int64]
+	steps lists.Chunks[histories.Micro]
 
 	// While reused is not nil, a value gets that memory instead.
 	reused *scratch

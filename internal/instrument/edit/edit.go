@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/instrument/follow"
-	"github.com/capsize-raft/capsize/internal/instrument/hooklog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // Argument stands in the code of an edit for the last argument of the call with which its text begins.
@@ -118,7 +118,7 @@ func (h Hook) Lose(cause error) Loss { return Loss{Check: h.Check, Note: fmt.Spr
 func (l Library) ReportOf(losses []Loss) (path string, text []byte) {
 	var lines strings.Builder
 	for _, loss := range losses {
-		lines.WriteString(hooklog.FailurePrefix + loss.Check + hooklog.FailureSeparator + loss.Note + "]\n")
+		lines.WriteString(loglines.HookFailurePrefix + loss.Check + loglines.HookFailureSeparator + loss.Note + "]\n")
 	}
 	const format = "package %s\n\nfunc init() { print(%q) }\n"
 	name := follow.Parse(readPackage(l.Dir), nil).Name()
@@ -145,7 +145,7 @@ func capsizeRecover(check string, then func()) {
 	}
 	if check != "" {
 		note := fmt.Sprintf("The check of %s is lost, because the code that Capsize adds has panicked (%v)", check, cause)
-		line := "` + hooklog.FailurePrefix + `" + check + "` + hooklog.FailureSeparator + `" + note + "]\n"
+		line := "` + loglines.HookFailurePrefix + `" + check + "` + loglines.HookFailureSeparator + `" + note + "]\n"
 		_, _ = syscall.Write(syscall.Stderr, []byte(line))
 	}
 }

@@ -17,7 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
-	"github.com/capsize-raft/capsize/internal/instrument/hooklog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 const release = `package main
@@ -320,10 +320,10 @@ func TestAHookThatPanicsReportsItselfAndTheProgramGoesOn(t *testing.T) {
 		t.Fatalf("%v: %s", err, output)
 	}
 	// The hook reads the first entry, which was cut.
-	if loss, found := hooklog.ReadFailure(lines[1]); !found || loss.Check != "sets" || !strings.Contains(loss.Note, "range") {
+	if loss, found := loglines.ReadHookFailure(lines[1]); !found || loss.Check != "sets" || !strings.Contains(loss.Note, "range") {
 		t.Errorf("%q gives %+v", lines[1], loss)
 	}
-	if loss, found := hooklog.ReadFailure(lines[0]); found {
+	if loss, found := loglines.ReadHookFailure(lines[0]); found {
 		t.Errorf("%q gives %+v", lines[0], loss)
 	}
 }

@@ -7,7 +7,7 @@
 // processes and in any simulated program.
 //
 // A cause that would do lasting damage is recognized just before the damage happens. If the test has listed it in
-// [hooklog.Variable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer
+// [loglines.HookVariable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer
 // or wrong state has to be excused. The other causes only delay the cluster or affect one read, and are logged for as
 // long as they last. If no hook can recognize a cause, its hook avoids the bug in a test that has listed it.
 //
@@ -24,7 +24,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
-	"github.com/capsize-raft/capsize/internal/instrument/hooklog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
 // Package describes a third-party Go package with open bugs, and the hooks that detect them.
@@ -92,7 +92,7 @@ func Packages() []Package {
 
 // Causes returns the names of all causes.
 func Causes() []string {
-	names := []string{hooklog.LostSnapshot}
+	names := []string{loglines.LostSnapshot}
 	for _, p := range Packages() {
 		for _, c := range p.causes {
 			names = append(names, c.name)

@@ -15,7 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
@@ -30,7 +30,7 @@ type Options struct {
 	Registered   []checkers.Checker // those that the user has added
 	QuorumServes *service.QuorumServes
 
-	Traits                traits.Declared
+	Traits                declared.Traits
 	AppliedTerms          bool                   // see [traces.Invariants]
 	Documented            func(text string) bool // see [operations.Errors]
 	LogPattern, LogIgnore *regexp.Regexp         // see [processes.Logs]

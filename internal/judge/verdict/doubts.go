@@ -12,14 +12,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 )
 
 // judgeWithDoubts runs some checkers, after it has told the table of excuses what speaks against their findings.
 func judgeWithDoubts(ctx context.Context, run *judged, all []checkers.Checker) []checkers.Result {
-	run.Doubts = slices.Concat(run.Doubts, doubtsAboutVoters(run), doubts.Of(all, run.Run))
+	run.Doubts = slices.Concat(run.Doubts, doubtsAboutVoters(run), grounds.DoubtOf(all, run.Run))
 	for _, checker := range all {
 		if traces, is := checker.(*traces.Invariants); is && refutesStatuses(ctx, traces, run.Run) {
 			run.RefutedByTraces = []string{statuses.Checker{}.Name()}
@@ -43,7 +43,7 @@ func refutesStatuses(ctx context.Context, traces *traces.Invariants, run *checke
 }
 
 // doubtsAboutVoters returns the signs that a system has changed its members by itself.
-func doubtsAboutVoters(run *judged) (all []doubts.Doubt) {
+func doubtsAboutVoters(run *judged) (all []grounds.Doubt) {
 	const advice = "; set `manages-members` in the system file to true if the system changes its members by itself, " +
 		"and otherwise to false"
 	ofCommits := []string{"script"}
@@ -57,11 +57,11 @@ func doubtsAboutVoters(run *judged) (all []doubts.Doubt) {
 		case e.Process != histories.Observer:
 		case e.F == evidence.MembersUnasked:
 			all = append(all,
-				doubts.Doubt{Rule: doubts.UnknownVoters, Checkers: ofVoters, From: e.Since, Reason: e.Error + advice},
-				doubts.Doubt{Rule: doubts.UnknownQuorum, Checkers: ofService, From: e.Since, Reason: e.Error + advice})
+				grounds.Doubt{Rule: grounds.UnknownVoters, Checkers: ofVoters, From: e.Since, Reason: e.Error + advice},
+				grounds.Doubt{Rule: grounds.UnknownQuorum, Checkers: ofService, From: e.Since, Reason: e.Error + advice})
 		case e.F == evidence.MembersUnlisted && run.timeline.MayCommitWithout(strings.Fields(e.Key), e.Since):
-			all = append(all, doubts.Doubt{
-				Rule: doubts.UnknownVoters, Checkers: ofCommits, Nodes: []string{e.Node}, From: e.Since, To: e.Time,
+			all = append(all, grounds.Doubt{
+				Rule: grounds.UnknownVoters, Checkers: ofCommits, Nodes: []string{e.Node}, From: e.Since, To: e.Time,
 				Reason: "no list of the members shows that " + lists.And(strings.Fields(e.Key)) + " still voted" + advice,
 			})
 		}

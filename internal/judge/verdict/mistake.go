@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
@@ -23,7 +23,7 @@ import (
 // mistake is what a run has shown to be wrong with its setup. The zero value is none.
 type mistake struct {
 	title, text string
-	part        string // See [doubts.PartOf].
+	part        string // See [grounds.PartOf].
 	allLead     bool   // See [rundir.Judgement].
 }
 
@@ -99,7 +99,7 @@ func (t *trial) addMistake(j *rundir.Judgement, m mistake, run *checkers.Run) {
 	all := []checkers.Result{{Checker: rundir.NeedSystemFile, Verdict: checkers.Unknown, Summary: m.text}}
 	for _, r := range j.Results {
 		if t.canMislead(m, r.Checker) {
-			doubt := doubts.Doubt{Rule: doubts.Mistake, Checkers: []string{r.Checker}, Reason: mistakeReason}
+			doubt := grounds.Doubt{Rule: grounds.Mistake, Checkers: []string{r.Checker}, Reason: mistakeReason}
 			run.Doubts = append(run.Doubts, doubt)
 		}
 		if r.Checker != rundir.NeedSystemFile { // Whatever else the file lacks may follow from the mistake.
@@ -127,9 +127,9 @@ func (t *trial) canMislead(m mistake, checker string) bool {
 	switch {
 	case isNamed(&processes.Logs{}): // No setup causes a data race.
 		return false
-	case m.part == doubts.PartIndexes: // The checkers know that a status may lack its indexes.
+	case m.part == grounds.PartIndexes: // The checkers know that a status may lack its indexes.
 		return false
-	case m.part == doubts.PartRoles && slices.ContainsFunc(t.options.Workload, isNamed):
+	case m.part == grounds.PartRoles && slices.ContainsFunc(t.options.Workload, isNamed):
 		return false
 	}
 	return m.part == "" || !slices.ContainsFunc(recordCheckers, isNamed)
@@ -137,9 +137,9 @@ func (t *trial) canMislead(m mistake, checker string) bool {
 
 // doubtsAboutStarts returns when each node was restarted or had its membership changed. Until then it has run with the
 // command of its first start, which was checked before the run.
-func (t *trial) doubtsAboutStarts() (all []doubts.Doubt) {
+func (t *trial) doubtsAboutStarts() (all []grounds.Doubt) {
 	add := func(from time.Duration, nodes []string) {
-		all = append(all, doubts.Doubt{Rule: doubts.MistakenStart, Nodes: nodes, From: from, Reason: mistakeReason})
+		all = append(all, grounds.Doubt{Rule: grounds.MistakenStart, Nodes: nodes, From: from, Reason: mistakeReason})
 	}
 	for _, f := range t.timeline.Faults {
 		mayStop := func(node string) bool { return t.timeline.MayStop(&f, node) }

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/statistics"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
@@ -101,7 +101,7 @@ func TestAMistakeWeakensOnlyWhatItCanExplain(t *testing.T) {
 		"a wrong answer":             {workload.Name(), checkers.ClassSafety, "n1", 2, "invalid unknown unknown"},
 		"a timeout":                  {"progress", checkers.ClassLiveness, "n1", 2, "unknown unknown unknown"},
 	} {
-		got := lists.Join([]string{doubts.PartIndexes, doubts.PartRoles, doubts.PartAnswers, ""}, " ", func(part string) string {
+		got := lists.Join([]string{grounds.PartIndexes, grounds.PartRoles, grounds.PartAnswers, ""}, " ", func(part string) string {
 			events := []histories.Event{kill, {Time: time.Minute, Process: histories.Observer, F: histories.Mistaken, Key: part}}
 			run := &checkers.Run{History: events, Faults: histories.FaultEffects{"kill": {Process: histories.ProcessEnded}}}
 			f := checkers.Finding{Class: c.class, Nodes: []string{c.node}, From: c.second * time.Second, To: c.second * time.Second}

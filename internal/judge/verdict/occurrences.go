@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
@@ -92,7 +92,7 @@ func loggedAt(run *judged, node, pattern string, line []byte) time.Duration {
 		}
 	}
 	changesClock := func(f timeline.Fault) bool { return run.Faults.Of(f.Kind).ChangesProcessClock }
-	shown, _, hasStamp := (&logtime.Clock{Began: run.Started}).Read(line)
+	shown, _, hasStamp := (&logfile.Clock{Began: run.Started}).Read(line)
 	if hasStamp && !slices.ContainsFunc(run.timeline.Faults, changesClock) {
 		if at, isInRun := run.WallClock().AtInAnyZone(node, shown); isInRun {
 			times = append(times, max(0, at))

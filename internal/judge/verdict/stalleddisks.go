@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -18,7 +18,7 @@ const minNotedOutage = 5 * time.Second
 // stalledLeaderNotes describes each stall of a leader's disk during which the cluster has refused all updates. Raft
 // allows that, so it is a violation only for a system that promises otherwise, which gets no note.
 func (t *trial) stalledLeaderNotes() (notes []string) {
-	if t.options.Traits.Promises(traits.StalledDisk) {
+	if t.options.Traits.Promises(declared.StalledDisk) {
 		return nil
 	}
 	effects := schedule.FaultEffects()
@@ -31,7 +31,7 @@ func (t *trial) stalledLeaderNotes() (notes []string) {
 		if outage := t.outageDuring(f.ID, i); outage >= minNotedOutage {
 			notes = append(notes, fmt.Sprintf("no update succeeded for %s from %s on, while the disk of the leader %s was "+
 				"stalled; Raft allows that, so add `survives: [%s]` to the system file if another node should take over",
-				words.Duration(outage), checkers.Clock(began.Time), f.Leader, traits.StalledDisk))
+				words.Duration(outage), checkers.Clock(began.Time), f.Leader, declared.StalledDisk))
 		}
 	}
 	return notes

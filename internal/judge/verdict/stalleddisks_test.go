@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 func TestAnOutageUnderTheStalledDiskOfALeaderIsANote(t *testing.T) {
@@ -21,7 +21,7 @@ func TestAnOutageUnderTheStalledDiskOfALeaderIsANote(t *testing.T) {
 		"another node takes over": {"n1", 12 * time.Second, histories.OK, nil, false},
 		"the stall is short":      {"n1", 5 * time.Second, histories.Info, nil, false},
 		"a follower is stalled":   {"n2", 12 * time.Second, histories.Info, nil, false},
-		"the checker judges it":   {"n1", 12 * time.Second, histories.Info, []string{traits.StalledDisk}, false},
+		"the checker judges it":   {"n1", 12 * time.Second, histories.Info, []string{declared.StalledDisk}, false},
 	} {
 		event := func(at time.Duration, phase histories.Phase) histories.Event {
 			return histories.Event{Time: at, Fault: &histories.Fault{

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 )
 
 // This file follows the logs of the hosts. A program writes to a pipe, which its keeper later copies to a file. Only
@@ -30,7 +30,7 @@ type hostLog struct {
 	// copied is the size of the file once the keeper has written what it has read.
 	copied int64
 	// arrivals covers the log before the latest write, which began at lastOffset and lastTime.
-	arrivals   logtime.Arrivals
+	arrivals   logfile.Arrivals
 	lastOffset int64
 	lastTime   time.Time
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // isFixedData reports whether a data directory is outside of the run's directory, and the agent may change it
@@ -42,7 +42,7 @@ const placedMarker = "/.capsize-files"
 
 // placeFiles copies the files that belong at fixed paths of a container to those paths.
 func (h *Hello) placeFiles() error {
-	staged := filepath.Join(h.Dir, fixedpaths.Files)
+	staged := filepath.Join(h.Dir, declared.FixedFiles)
 	if !h.Container || !files.Exists(staged) || files.Exists(placedMarker) {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Damage changes the data files of a process, or restores them. The process must not run, except for the kind keep.
@@ -60,7 +60,7 @@ func damageFiles(host *Hello, d Damage) (DamageReply, error) {
 	copies := d.Dir
 	if host.isFixedData(d.Dir) {
 		root = "/"
-		copies = filepath.Join(host.Dir, fixedpaths.Data)
+		copies = filepath.Join(host.Dir, declared.FixedData)
 	}
 	reply, err := damage.Apply(root, copies, damage.Request(d))
 	return DamageReply(reply), err

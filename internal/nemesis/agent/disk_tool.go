@@ -21,7 +21,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // Disks is the ability to make a process's disk fail.
@@ -535,7 +534,7 @@ func (t *diskTool) leave(ctx context.Context, ended bool) error {
 }
 
 func (t *diskTool) each(do func(*covered) error) error {
-	return each.Do(t.disks.all(), func(c *covered) error {
+	return wait.ForEach(t.disks.all(), func(c *covered) error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return do(c)

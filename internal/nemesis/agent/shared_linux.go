@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/handover"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
 )
@@ -18,7 +17,7 @@ import (
 // It is for the nodes of many short tests on one machine, whose own agents would take more processor time than the
 // nodes. It returns at the end of that socket or of ctx, when the sessions have ended. The journal must not be nil.
 func ServeShared(ctx context.Context, socket *os.File, notes io.Writer) error {
-	receiver, err := handover.NewReceiver(socket)
+	receiver, err := newSessionReceiver(socket)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 )
 
@@ -65,7 +65,7 @@ func newStorageTracker(root string, spec clusters.Process) *storageTracker {
 	for _, copied := range []string{".kept-", ".original-", ".aside-"} { // by faults
 		t.own = append(t.own, t.data+copied)
 	}
-	t.own = append(t.own, filepath.Join(root, fixedpaths.Data))
+	t.own = append(t.own, filepath.Join(root, declared.FixedData))
 	return t
 }
 

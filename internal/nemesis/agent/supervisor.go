@@ -18,10 +18,9 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/tree"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
@@ -356,7 +355,7 @@ func (s *supervisor) deliver(ctx context.Context, r Signal) (SignalReply, error)
 		if r.Stop != nil {
 			p.spec.Stop = *r.Stop
 		}
-		limit := termLimit + stall.ExtraPatience(p.spec.Stop.Within)
+		limit := termLimit + faultspec.ExtraPatience(p.spec.Stop.Within)
 		p.mu.Unlock()
 		if r.Limit > 0 {
 			limit = min(limit, r.Limit)
@@ -584,7 +583,7 @@ func (s *supervisor) heal(ctx context.Context, end bool) error {
 	s.closed = true
 	names := slices.Sorted(maps.Keys(s.processes))
 	s.mu.Unlock()
-	return each.Do(names, func(name string) error { return s.healOne(ctx, name, end || s.leash) })
+	return wait.ForEach(names, func(name string) error { return s.healOne(ctx, name, end || s.leash) })
 }
 
 func (s *supervisor) healOne(ctx context.Context, name string, end bool) error {

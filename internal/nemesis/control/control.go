@@ -22,9 +22,9 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // Controller has a session with the agent of each node. When it ends, by Close or because this program dies, the agents
@@ -467,4 +467,4 @@ func callWithin[A any](
 }
 
 // everywhere calls do for all nodes in parallel.
-func (c *Controller) everywhere(do func(node string) error) error { return each.Do(c.Nodes(), do) }
+func (c *Controller) everywhere(do func(node string) error) error { return wait.ForEach(c.Nodes(), do) }

@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // MoveLimit is the time for a node to get another address, and again for its name to follow. Kubernetes replaces a pod
@@ -82,7 +81,7 @@ func (c *Controller) move(ctx context.Context, node string, process clusters.Pro
 		return fmt.Errorf("kill the idle program: %w", err)
 	}
 	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(other string) bool { return other == node })
-	return each.Do(others, func(other string) error {
+	return wait.ForEach(others, func(other string) error {
 		hello, err := c.hello(ctx, other) // with links, each node has an address of its own for the moved one
 		if err == nil {
 			_, err = Call(ctx, c, other, agent.Moved{Node: node, Peer: hello.Peers[node]})

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 )
 
@@ -240,7 +240,7 @@ func call[A any](ctx context.Context, s *session, r agent.Request[A]) (answer A,
 func (s *session) check(reply agent.Reply) error {
 	switch {
 	case reply.Gone:
-		return fmt.Errorf("%s: %s (%w)", s.node, reply.Error, stall.ErrEnded)
+		return fmt.Errorf("%s: %s (%w)", s.node, reply.Error, faultspec.ErrEnded)
 	case reply.Futile:
 		return futileError{fmt.Errorf("%s: %s", s.node, reply.Error)}
 	case reply.StillRuns:

@@ -15,7 +15,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -73,7 +72,7 @@ func (a Actions) inject(ctx context.Context, p schedule.Planned, isDown func(str
 		return nil, err
 	}
 	var maintained atomic.Bool
-	lines, err := each.Lines(p.Nodes, func(node string) (string, error) {
+	lines, err := wait.ForEachLine(p.Nodes, func(node string) (string, error) {
 		done, err := a.perform(ctx, node, names)
 		switch {
 		case len(done) > 0:

@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/catalog"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -74,7 +73,7 @@ func onEach(
 	change func(ctx context.Context, node string, r Request) (string, error),
 ) func(context.Context, schedule.Planned) ([]string, error) {
 	return func(ctx context.Context, p schedule.Planned) ([]string, error) {
-		return each.Lines(p.Nodes, func(node string) (string, error) { return change(ctx, node, requestOf(p)) })
+		return wait.ForEachLine(p.Nodes, func(node string) (string, error) { return change(ctx, node, requestOf(p)) })
 	}
 }
 
@@ -98,7 +97,7 @@ func (f faults) add(ctx context.Context, p schedule.Planned) ([]string, error) {
 	if p.Params["as"] == catalog.AsVoter {
 		as = faultspec.Voter
 	}
-	return each.Lines(p.Nodes, func(node string) (string, error) { return f.members.Add(ctx, node, as, requestOf(p)) })
+	return wait.ForEachLine(p.Nodes, func(node string) (string, error) { return f.members.Add(ctx, node, as, requestOf(p)) })
 }
 
 func (f faults) transfer(ctx context.Context, p schedule.Planned) ([]string, error) {

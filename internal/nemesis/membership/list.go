@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 func memberOf(list []clusters.Member, node string) (clusters.Member, bool) {
@@ -181,7 +180,7 @@ func (m *Members) anyReady(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ready := make(chan string, len(m.names))
-	err := each.Do(m.names, func(node string) error {
+	err := wait.ForEach(m.names, func(node string) error {
 		err := m.ready(ctx, node)
 		if err == nil {
 			ready <- node

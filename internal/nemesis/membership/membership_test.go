@@ -11,7 +11,6 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -226,7 +225,7 @@ func TestANodeThatAStepHasLeftStoppedIsPending(t *testing.T) {
 		ready := func(context.Context, string) error { return nil }
 		m := New(views{"n1": three, "n2": three, "n3": three}, fiveNodes[:3], leftDown{new(stubs), down}, ready)
 		m.changed = true
-		pending, _ := stall.Is(m.ProveVoters(t.Context()))
+		pending, _ := faultspec.IsStall(m.ProveVoters(t.Context()))
 		if got := strings.Join(pending, " "); got != want {
 			t.Errorf("%q are pending, want %q", got, want)
 		}
@@ -329,7 +328,7 @@ func TestANodeRunsIfItsAdditionTakesEffectAfterItsStepHasEnded(t *testing.T) {
 }
 
 func TestNoChangeIsRepeatedAfterTheRunWasStopped(t *testing.T) {
-	for ready, want := range map[error]time.Duration{stall.ErrStopped: 0, errors.New("no answer"): time.Minute} {
+	for ready, want := range map[error]time.Duration{faultspec.ErrStopped: 0, errors.New("no answer"): time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			m := New(views{}, fiveNodes, new(stubs), func(context.Context, string) error { return ready })
 			m.unsure = true

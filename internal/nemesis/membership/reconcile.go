@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 )
 
 // Request is a step that changes what nodes are.
@@ -81,7 +80,7 @@ func (m *Members) reconcile(ctx context.Context, name string, r Request) (outcom
 		if done {
 			return o, nil
 		}
-		if errors.Is(err, stall.ErrStopped) {
+		if errors.Is(err, faultspec.ErrStopped) {
 			return o, err
 		}
 		if err != nil && (last == nil || ctx.Err() == nil) {

@@ -10,8 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
-	"github.com/capsize-raft/capsize/internal/nodes/each"
 )
 
 // This file has what the faults call. Each function returns the evidence that the node is what the step wants.
@@ -69,7 +67,7 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 	for try := 1; ; try++ {
 		line, err := m.apply(ctx, name, r)
 		// The members may have changed since the process was started with them: etcd exits then.
-		if !errors.Is(err, stall.ErrEnded) || try == joinTries || m.stateOf(name).forgotten == 0 ||
+		if !errors.Is(err, faultspec.ErrEnded) || try == joinTries || m.stateOf(name).forgotten == 0 ||
 			!m.processes.AdoptExit(ctx, name, r.Step) {
 			return line, stalled(err, name)
 		}
@@ -78,10 +76,10 @@ func (m *Members) Release(ctx context.Context, name string, r Request) (string, 
 
 // stalled attributes an error to the system, unless an agent has failed.
 func stalled(err error, pending ...string) error {
-	if err == nil || errors.As(err, new(stall.HarnessError)) {
+	if err == nil || errors.As(err, new(faultspec.HarnessError)) {
 		return err
 	}
-	return &stall.Error{Pending: pending, Err: err}
+	return &faultspec.StallError{Pending: pending, Err: err}
 }
 
 // Add adds a node that another step has removed, as a voter or a learner.
@@ -250,7 +248,7 @@ func (m *Members) ProveVoters(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
-	return each.Do(m.names, func(name string) error { return m.proveVoter(ctx, name) })
+	return wait.ForEach(m.names, func(name string) error { return m.proveVoter(ctx, name) })
 }
 
 func (m *Members) proveVoter(ctx context.Context, name string) error {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/clusters"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
@@ -105,7 +105,7 @@ func (l *Locked) ConfirmEnded(ctx context.Context) error {
 	if !l.unsure {
 		return nil
 	}
-	if _, err := l.all.signal(ctx, l.node, "kill"); err != nil && !errors.Is(err, stall.ErrEnded) {
+	if _, err := l.all.signal(ctx, l.node, "kill"); err != nil && !errors.Is(err, faultspec.ErrEnded) {
 		return err
 	}
 	l.unsure = false
@@ -115,7 +115,7 @@ func (l *Locked) ConfirmEnded(ctx context.Context) error {
 // signal sends a signal to a process that is locked.
 func (p *Processes) signal(ctx context.Context, node, signal string) (string, error) {
 	reply, err := p.config.Controller.Signal(ctx, node, p.config.Processes[node].Name, signal)
-	if errors.Is(err, stall.ErrEnded) && p.replaceKnownExit(ctx, node) {
+	if errors.Is(err, faultspec.ErrEnded) && p.replaceKnownExit(ctx, node) {
 		reply, err = p.config.Controller.Signal(ctx, node, p.config.Processes[node].Name, signal)
 	}
 	if err != nil {
@@ -167,7 +167,7 @@ func (p *Processes) Resume(ctx context.Context, node string, step int) (string, 
 		return node + ": stays paused by another step", nil
 	}
 	line, err := p.signal(ctx, node, "cont")
-	if errors.Is(err, stall.ErrEnded) {
+	if errors.Is(err, faultspec.ErrEnded) {
 		line, err = node+": nothing to resume, "+err.Error(), nil
 	}
 	if err == nil {
@@ -182,7 +182,7 @@ func (p *Processes) ProveRunning(ctx context.Context, node string) error {
 	l := p.Lock(node)
 	defer l.Unlock()
 	_, err := p.signal(ctx, node, "cont")
-	if errors.Is(err, stall.ErrEnded) {
+	if errors.Is(err, faultspec.ErrEnded) {
 		return nil // the checker of exits reports that
 	}
 	return err
@@ -201,10 +201,10 @@ func (p *Processes) end(ctx context.Context, l *Locked, step int, signal string)
 		return "", fmt.Errorf("%s is down already: step %d killed it", node, l.downBy)
 	}
 	line, err := p.signal(ctx, node, signal)
-	if by := p.config.ExcusedBy(node); errors.Is(err, stall.ErrEnded) && by != 0 {
+	if by := p.config.ExcusedBy(node); errors.Is(err, faultspec.ErrEnded) && by != 0 {
 		line, err = fmt.Sprintf("%s: its process has exited already, under step %d", node, by), nil
 	}
-	if !errors.Is(err, stall.ErrEnded) {
+	if !errors.Is(err, faultspec.ErrEnded) {
 		l.MarkEnded(step, err != nil)
 	}
 	return line, err
@@ -226,7 +226,7 @@ func (p *Processes) EndTogether(ctx context.Context, node string, step int, sign
 	return fmt.Sprintf("%s: is down already, by step %d", node, by), nil
 }
 
-// endOrDumpStacks is like end. If the process hangs, it returns a [stall.Hang], and asks the process to write its
+// endOrDumpStacks is like end. If the process hangs, it returns a [faultspec.Hang], and asks the process to write its
 // stacks to its log before healing kills it.
 func (p *Processes) endOrDumpStacks(ctx context.Context, l *Locked, step int, signal string) (string, error) {
 	began := time.Now()
@@ -234,7 +234,7 @@ func (p *Processes) endOrDumpStacks(ctx context.Context, l *Locked, step int, si
 	if !errors.Is(err, control.ErrStillRuns) {
 		return line, err
 	}
-	hang := &stall.Hang{Node: l.node, Waited: time.Since(began), Err: err}
+	hang := &faultspec.Hang{Node: l.node, Waited: time.Since(began), Err: err}
 	// An error means that the process has exited by now, or that its agent is lost, which the controller reports.
 	_, _ = p.config.Controller.Signal(context.WithoutCancel(ctx), l.node, p.config.Processes[l.node].Name, "quit")
 	return line, hang
@@ -251,7 +251,7 @@ func (p *Processes) TakeOver(ctx context.Context, node string, step int) (string
 		return node + ": its process is down", nil
 	}
 	line, err := p.signal(ctx, node, "kill")
-	if errors.Is(err, stall.ErrEnded) { // a member that was removed may exit
+	if errors.Is(err, faultspec.ErrEnded) { // a member that was removed may exit
 		line, err = node+": its process has exited already", nil
 	}
 	l.MarkEnded(step, err != nil)
@@ -320,7 +320,7 @@ func (p *Processes) Restore(ctx context.Context, node string, step int) (string,
 	if by := p.DownBy(node); by != 0 {
 		return fmt.Sprintf("%s: restarted, and killed by step %d", node, by), nil
 	}
-	if by := p.config.ExcusedBy(node); errors.Is(err, stall.ErrEnded) && by != 0 && by != step {
+	if by := p.config.ExcusedBy(node); errors.Is(err, faultspec.ErrEnded) && by != 0 && by != step {
 		return fmt.Sprintf("%s: restarted, and exited under step %d", node, by), nil
 	}
 	if err != nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
@@ -237,7 +236,7 @@ func TestAKillRestartsAnExitedProcessOnlyIfAFaultExplainsTheExit(t *testing.T) {
 	for excusedBy, restarts := range map[int]bool{0: false, 9: true} {
 		withProcesses(t, func(t *testing.T, p *Processes, h *fakeHost) {
 			h.change(func(s *state) { s.runs, s.excusedBy = false, excusedBy })
-			if _, err := p.End(t.Context(), node, 1, "kill"); errors.Is(err, stall.ErrEnded) == restarts {
+			if _, err := p.End(t.Context(), node, 1, "kill"); errors.Is(err, faultspec.ErrEnded) == restarts {
 				t.Errorf("excused by step %d: %v", excusedBy, err)
 			}
 			if succeeds(t)(p.Restore(t.Context(), node, 1)); h.now().runs != restarts {
@@ -311,7 +310,7 @@ func TestAProcessThatExitsAtItsRestartIsNotStartedAgain(t *testing.T) {
 		h.change(func(s *state) { s.crashLoop = true })
 		succeeds(t)(p.End(t.Context(), node, 1, "kill"))
 		_, err := p.Restore(t.Context(), node, 1)
-		if _, stalled := stall.Is(err); !stalled || !errors.Is(err, stall.ErrEnded) || h.now().starts != 1 {
+		if _, stalled := faultspec.IsStall(err); !stalled || !errors.Is(err, faultspec.ErrEnded) || h.now().starts != 1 {
 			t.Errorf("%v: %+v", err, h.now())
 		}
 	})

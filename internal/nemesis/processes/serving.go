@@ -8,7 +8,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent"
 	"github.com/capsize-raft/capsize/internal/nemesis/control"
 )
@@ -32,19 +31,19 @@ func (p *Processes) AwaitServing(ctx context.Context, node string) error {
 	l := p.Lock(node)
 	defer l.Unlock()
 	// A node that has ended, or may still be starting, excuses all nodes: the others may need its data.
-	stalled := &stall.Error{Pending: p.config.Nodes}
+	stalled := &faultspec.StallError{Pending: p.config.Nodes}
 	switch {
 	case err == nil:
 		l.silent = false
 		return nil
-	case errors.Is(err, stall.ErrEnded):
+	case errors.Is(err, faultspec.ErrEnded):
 		stalled.Err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, err)
 	case time.Now().Before(l.readyBy):
 		stalled.Err = fmt.Errorf("%s does not serve yet after its restart: %w", node, err)
 	default:
 		stalled.Pending = nil
 		stalled.Err = fmt.Errorf("%s does not serve, %s after its restart (%s): %w",
-			node, p.config.ReadyLimit, stall.ReadyLimitKey, err)
+			node, p.config.ReadyLimit, faultspec.ReadyLimitKey, err)
 	}
 	return stalled
 }
@@ -77,7 +76,7 @@ func (p *Processes) ended(ctx context.Context, node string) error {
 	if runs, err := p.Runs(ctx, node); runs || err != nil {
 		return nil
 	}
-	if _, err := p.signal(ctx, node, "cont"); errors.Is(err, stall.ErrEnded) {
+	if _, err := p.signal(ctx, node, "cont"); errors.Is(err, faultspec.ErrEnded) {
 		return err
 	}
 	return nil
@@ -213,7 +212,7 @@ func (p *Processes) servesSoon(ctx context.Context, node string, step int, limit
 	defer cancel()
 	return p.serveOrEnd(ctx, node, exitPoll, func() error {
 		if p.AdoptExit(ctx, node, step) || p.DownBy(node) != 0 {
-			return stall.ErrEnded
+			return faultspec.ErrEnded
 		}
 		return nil
 	})

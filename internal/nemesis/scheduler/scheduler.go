@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -172,7 +172,7 @@ func (c *Scheduler) Event(p schedule.Planned, phase histories.Phase, err error) 
 		return event
 	}
 	event.Fault.Late = errors.Is(err, ErrEnded)
-	if hang, hasHung := errors.AsType[*stall.Hang](err); hasHung {
+	if hang, hasHung := errors.AsType[*faultspec.Hang](err); hasHung {
 		event.Fault.Hung, event.Fault.Took = hang.Node, hang.Waited
 	}
 	unhealed := c.nemesis.Unhealed()

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
@@ -78,7 +78,7 @@ const (
 // MayHaveSecrets reports whether a file of a node is one in which secrets are hidden. The others are Capsize's own
 // records of offsets and times, which a secret that consists of digits would damage.
 func MayHaveSecrets(path string) bool {
-	return filepath.Base(path) != FsyncsFile && !strings.HasSuffix(path, logtime.ArrivalsSuffix)
+	return filepath.Base(path) != FsyncsFile && !strings.HasSuffix(path, logfile.ArrivalsSuffix)
 }
 
 // Create creates the directory of a run, and points the link runs/latest to it.

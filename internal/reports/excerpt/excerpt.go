@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/tracefile"
@@ -54,7 +54,7 @@ type File struct {
 
 	file    *tracefile.Text
 	size    int64
-	clock   *logtime.Clock
+	clock   *logfile.Clock
 	silent  bool  // its lines have no timestamps
 	counted int64 // bytes
 	lines   int   // that end in them
@@ -66,9 +66,9 @@ func Open(path string, began, ended time.Time) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open log or trace: %w", err)
 	}
-	f := &File{file: file, size: file.Size(), clock: &logtime.Clock{Began: began}}
+	f := &File{file: file, size: file.Size(), clock: &logfile.Clock{Began: began}}
 	f.learnZone(ended)
-	if arrivals := logtime.LoadArrivals(path); arrivals.AreExact() || f.silent && len(arrivals) > 0 {
+	if arrivals := logfile.LoadArrivals(path); arrivals.AreExact() || f.silent && len(arrivals) > 0 {
 		f.clock.Arrivals = arrivals
 		f.silent = false
 	}
@@ -83,7 +83,7 @@ func (f *File) learnZone(ended time.Time) {
 	for line := range f.from(0, maxGap) {
 		if at, zoned, ok := f.clock.Read(line.text); ok {
 			if !zoned {
-				f.clock.Zone = logtime.ZoneOf(at, f.clock.Began, ended)
+				f.clock.Zone = logfile.ZoneOf(at, f.clock.Began, ended)
 			}
 			return
 		}
@@ -312,5 +312,5 @@ func (f *File) from(place, most int64) func(yield func(span) bool) {
 // Stamp returns the timestamp of a line of a log, and whether the line names its zone; the default is UTC. Year and day
 // default to those of the run, which began at began.
 func Stamp(line string, began time.Time) (at time.Time, zoned, ok bool) {
-	return (&logtime.Clock{Began: began}).Read([]byte(line))
+	return (&logfile.Clock{Began: began}).Read([]byte(line))
 }

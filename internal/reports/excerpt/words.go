@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/base/logtime"
+	"github.com/capsize-raft/capsize/internal/base/logfile"
 )
 
 // Untimed returns a line of a log without its timestamp. For a line of JSON it returns the level, the message, and the
@@ -16,8 +16,8 @@ func Untimed(text string) string {
 	if strings.HasPrefix(text, "{") {
 		return ofJSON(text)
 	}
-	for _, stamp := range logtime.Formats {
-		if place := stamp.FindStringIndex(text[:min(len(text), logtime.MaxHead)]); place != nil {
+	for _, stamp := range logfile.TimeFormats {
+		if place := stamp.FindStringIndex(text[:min(len(text), logfile.MaxHead)]); place != nil {
 			return withoutStamp(text, place[0], place[1])
 		}
 	}
@@ -53,7 +53,7 @@ func ofJSON(text string) string {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if logtime.Key.MatchString(`"` + name + `":`) { // the time
+		if logfile.Key.MatchString(`"` + name + `":`) { // the time
 			continue
 		}
 		value, err := json.Marshal(fields[name])

@@ -18,8 +18,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
@@ -362,10 +362,10 @@ func (f *steps) upgrade(ctx context.Context) bool {
 // Present implements [application.Cluster], like the methods below.
 func (f *steps) Present() []string { return f.LeaderFirst(f.Session.Present()) }
 
-func (f *steps) Send(ctx context.Context, node, name, key string, value int64) (answer requests.Answer, err error) {
+func (f *steps) Send(ctx context.Context, node, name, key string, value int64) (answer declared.Answer, err error) {
 	timeout := f.client.Timeout
 	err = f.client.Ask(ctx, node, func(ctx context.Context, client systems.KV) (err error) {
-		answer, err = client.(requests.Client).Send(ctx, name, key, value)
+		answer, err = client.(declared.Client).Send(ctx, name, key, value)
 		return err
 	})
 	if err == nil {

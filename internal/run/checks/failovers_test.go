@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
@@ -21,19 +21,19 @@ import (
 // applicationClient turns the registers of the fake into an application with the requests "set" and "get".
 type applicationClient struct{ systems.KV }
 
-func (a applicationClient) Send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+func (a applicationClient) Send(ctx context.Context, name, key string, value int64) (declared.Answer, error) {
 	if name == "set" {
 		_, err := a.Put(ctx, key, value)
-		return requests.Answer{Found: true, Data: []byte("{}")}, err
+		return declared.Answer{Found: true, Data: []byte("{}")}, err
 	}
 	reply, err := a.Get(ctx, key)
 	stored, found := reply.Value.Int()
-	return requests.Answer{Found: found, Data: fmt.Appendf(nil, `{"value":%d}`, stored)}, err
+	return declared.Answer{Found: found, Data: fmt.Appendf(nil, `{"value":%d}`, stored)}, err
 }
 
 func compareApplication(ctx context.Context, c *probetest.Cluster) {
 	c.Env.Adapter = simulated.Adapter(func(node string) systems.KV { return applicationClient{c.Client(node)} })
-	c.Env.Workload = application.New([]requests.Request{{Name: "set"}, {Name: "get", IsRead: true, UsesKey: true}}, 2)
+	c.Env.Workload = application.New([]declared.Request{{Name: "set"}, {Name: "get", IsRead: true, UsesKey: true}}, 2)
 	c.Env.Failovers = []string{faultspec.ProbePause, faultspec.ProbeKill}
 	c.Checkers = c.Env.Workload.Checkers(checkers.Limits{})[:1]
 	Failovers{Env: c.Env, Members: members.New(c.Env)}.Run(ctx)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/run/checks/replicas"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -108,7 +108,7 @@ func (c *Recreate) create(ctx context.Context, step schedule.Planned) ([]string,
 	nodes := c.TargetsFirst(step)
 	written, err := c.fill(ctx, nodes)
 	if err != nil {
-		return nil, &stall.Error{Err: err}
+		return nil, &faultspec.StallError{Err: err}
 	}
 	c.kept = append(c.kept, written...)
 	return []string{"the group " + c.Can.GroupChanges.Scratch + " was created, and accepts writes"}, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -89,11 +89,11 @@ func (s *Starter) explainNoLeader(ctx context.Context, launcher Launcher, nodes 
 		// A server may also omit the field until it leads, unless it has served a request that only seems to have failed.
 		hasServed := errors.As(s.lastError(witness), new(answers.Unreadable))
 		err := fmt.Errorf("%w. %s does not serve requests %s after its start (%s)%s", lack, witness, s.Limit,
-			stall.ReadyLimitKey, detail)
+			faultspec.ReadyLimitKey, detail)
 		return &NodeError{Leaderless: !hasServed, BriefLeaders: reelected != "", Err: err}
 	}
 	err := fmt.Errorf("no node leads %s after their start (%s): %s. %s does not serve requests%s",
-		s.Limit, stall.ReadyLimitKey, evidence, witness, detail)
+		s.Limit, faultspec.ReadyLimitKey, evidence, witness, detail)
 	return &NodeError{Leaderless: true, BriefLeaders: reelected != "", Err: err}
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
 	"github.com/capsize-raft/capsize/internal/findings/known"
-	"github.com/capsize-raft/capsize/internal/instrument/hooklog"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
 
@@ -59,7 +59,7 @@ func (r *KnownReader) Read(node, line string, age time.Duration) {
 	if r.Known.HasLogs() {
 		log.add(line, since, r.Known)
 	}
-	if loss, found := hooklog.ReadFailure(line); found && !slices.Contains(r.lost, loss.Check) {
+	if loss, found := loglines.ReadHookFailure(line); found && !slices.Contains(r.lost, loss.Check) {
 		r.lost = append(r.lost, loss.Check)
 		r.Record(histories.Event{F: known.LossEvent, Key: loss.Check, Node: node, Error: loss.Note})
 	}
@@ -145,7 +145,7 @@ func (r *KnownReader) of(node string) *nodeLog {
 
 // nodeLog is the log of one node.
 type nodeLog struct {
-	causes hooklog.Reader
+	causes loglines.HookReader
 	// met lists the causes that the history already has.
 	met []string
 	// The latest part of the log is kept if an entry has a pattern for it, because a pattern can span many lines.

@@ -17,9 +17,8 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/clock"
@@ -175,7 +174,7 @@ func (s *Starter) awaitStart(
 	}
 	err = s.insteadOfRedirect(err)
 	err = fmt.Errorf("the cluster did not serve requests within %s of its start (%s): %w",
-		s.Limit, stall.ReadyLimitKey, err)
+		s.Limit, faultspec.ReadyLimitKey, err)
 	if silent, ok := errors.AsType[*NodeError](err); ok {
 		return fmt.Errorf("%w%s", err, logTail(ctx, launcher, silent.Node))
 	}
@@ -261,7 +260,7 @@ func (s *Starter) servesOrRefuses(ctx context.Context, node string) (hasServed b
 			// The error of a canceled try explains nothing, so it does not replace an earlier one.
 			last = err
 		}
-		if errors.Is(last, requests.ErrUnfit) {
+		if errors.Is(last, declared.ErrUnfit) {
 			return false, last
 		}
 		if errors.Is(last, errors.ErrUnsupported) {

@@ -14,9 +14,9 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/instrument/hooklog"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -41,7 +41,7 @@ func Prepare(
 	// If a variable appears twice, its last value counts, so the plan overrides the system.
 	process.Env = slices.Concat(process.Env, p.NodeEnv)
 	if causes := p.Known.Causes(); len(causes) > 0 {
-		process.Env = append(process.Env, hooklog.Variable+"="+strings.Join(causes, ","))
+		process.Env = append(process.Env, loglines.HookVariable+"="+strings.Join(causes, ","))
 	}
 	process.KeepLines = slices.Concat(process.KeepLines, linesToKeep(p, can, steps))
 	process.MarkRestarts = cmp.Or(can.RoleLine, can.VoteLine, can.ApplyLine) != nil

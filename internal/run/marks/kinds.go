@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -39,9 +39,9 @@ var kinds = map[string]kind{
 	"kafka": {write: stepWithValue("send", "send"), read: pollFromStart}, // a message may become visible late
 	"lock":  {write: withoutValue("steal"), read: withKey("read")},
 
-	requests.Application: {write: withoutValue(requests.Change), read: withKey(requests.Read)},
-	requests.Pairs:       {write: writePair, read: withKey("read"), shows: showsPair},
-	requests.PlainLock:   {write: withoutValue(requests.Probe), read: withKey(requests.Probe)},
+	declared.Application: {write: withoutValue(declared.Change), read: withKey(declared.Read)},
+	declared.Pairs:       {write: writePair, read: withKey("read"), shows: showsPair},
+	declared.PlainLock:   {write: withoutValue(declared.Probe), read: withKey(declared.Probe)},
 
 	// These have no keys, so a mark must not disturb the workload.
 	"unique-ids": {write: constantWrite("generate", histories.Nil), read: constantRead("generate", histories.Nil)},
@@ -103,11 +103,11 @@ func readItem(key string) workloads.Op {
 }
 
 func writePair(key string, number int64) workloads.Op {
-	return withValue("write")(key, requests.PairValue(number))
+	return withValue("write")(key, declared.PairValue(number))
 }
 
 func showsPair(answer histories.Value, number int64) bool {
-	return equals(answer, requests.PairValue(number))
+	return equals(answer, declared.PairValue(number))
 }
 
 func increment(key string, _ int64) workloads.Op {

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/queue"
@@ -61,7 +61,7 @@ type Detour func(context.Context, systems.KV, workloads.Op) (bool, error)
 
 // Through returns marks that offer each request of an application to a detour. Other marks stay as they are.
 func (m Marks) Through(detour Detour) Marks {
-	if m.workload == requests.Application {
+	if m.workload == declared.Application {
 		m.detour = detour
 	}
 	return m

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
 	"github.com/capsize-raft/capsize/internal/workloads/load"
@@ -22,7 +22,7 @@ import (
 
 // storesNothing has the workloads that read no value which a client has written. The workload pairs does, and package
 // lostchanges has the same test for it, because it needs an application.
-var storesNothing = []string{"echo", "unique-ids", requests.Application, requests.Pairs, requests.PlainLock}
+var storesNothing = []string{"echo", "unique-ids", declared.Application, declared.Pairs, declared.PlainLock}
 
 // lossTrial is one run against a [forgetfulStore].
 type lossTrial struct {

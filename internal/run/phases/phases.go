@@ -15,7 +15,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/announce"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -270,6 +270,6 @@ func (r *Run) recordMistake() {
 		return
 	}
 	if err := r.Env.Can.Mistake(); err != nil {
-		r.Env.Record(histories.Event{F: histories.Mistaken, Key: doubts.PartOf(err), Error: probe.ShortText(err)})
+		r.Env.Record(histories.Event{F: histories.Mistaken, Key: grounds.PartOf(err), Error: probe.ShortText(err)})
 	}
 }

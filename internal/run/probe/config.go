@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/nemesis/maintenance"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -48,7 +48,7 @@ type Plan struct {
 	// Known lists the findings that do not count as violations. A process that exits with one is started again.
 	Known known.List
 
-	Traits traits.Declared
+	Traits declared.Traits
 	// OwnNodes is true if the nodes are Capsize's own, so that the meaning of their indexes is known.
 	OwnNodes bool
 

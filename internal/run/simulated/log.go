@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/logfile"
-	"github.com/capsize-raft/capsize/internal/base/logtime"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
@@ -26,7 +25,7 @@ type Log struct {
 	cut logfile.Cut
 	// line is a buffer that Print reuses.
 	line    []byte
-	arrived logtime.Arrivals
+	arrived logfile.Arrivals
 }
 
 // NewLog returns a log that writes to out.
@@ -68,7 +67,7 @@ func (l *Log) Finish() logfile.Cut {
 }
 
 // Arrivals returns when the lines of a finished log were written.
-func (l *Log) Arrivals() logtime.Arrivals { return l.arrived }
+func (l *Log) Arrivals() logfile.Arrivals { return l.arrived }
 
 func (l *Log) endProcess() {
 	if l.process != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -42,7 +42,7 @@ type offer struct {
 // Prepare makes batches of updates for the later moves, each of which uses one up. A batch has a write and, if the
 // system has that, a compare-and-swap. The leader writes the first values of their registers.
 func (s *Updates) Prepare(leader string, batches int) {
-	s.core.require(s.core.cluster.Marks.Workload() != requests.Pairs,
+	s.core.require(s.core.cluster.Marks.Workload() != declared.Pairs,
 		"registers or another workload in which a second execution of a write shows")
 	s.prepare(leader, batches, s.newBatch)
 }

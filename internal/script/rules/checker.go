@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -62,7 +62,7 @@ func (c Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 }
 
 // Doubts returns why the finding of a run may be no violation.
-func (c Checker) Doubts(run *checkers.Run) []doubts.Doubt {
+func (c Checker) Doubts(run *checkers.Run) []grounds.Doubt {
 	// An unknown rule is no error, as in Check.
 	rule, _ := Named(c.Script.Rule)
 	move := rule.forbiddenIn(evidence.Attempts(run.History), run.History)
@@ -73,8 +73,8 @@ func (c Checker) Doubts(run *checkers.Run) []doubts.Doubt {
 	if move.Key == evidence.ScriptViolated && len(histories.InitialLearners(run.History)) == 0 {
 		return nil
 	}
-	return []doubts.Doubt{{
-		Rule:     doubts.UnprovenObservation,
+	return []grounds.Doubt{{
+		Rule:     grounds.UnprovenObservation,
 		Checkers: []string{c.Name()},
 		From:     move.At,
 		To:       move.At,

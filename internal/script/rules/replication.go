@@ -1,7 +1,7 @@
 package rules
 
 import (
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 )
 
@@ -27,7 +27,7 @@ var replication = []Rule{
 					"it catches up.",
 			},
 			{
-				Name: "idle-wipe", Fault: moves.Wipe, script: wipeWhileIdle, Promise: traits.EmptyNode,
+				Name: "idle-wipe", Fault: moves.Wipe, script: wipeWhileIdle, Promise: declared.EmptyNode,
 				Outline: "C restarts without its data while nobody writes.",
 			},
 		},

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -61,9 +61,9 @@ func (c *Counter) Result(scope Scope) results.Coverage {
 // promiseNeededByFault has the faults that are drawn only if the system makes a certain promise. Its values are entries
 // of [Scope].Survives.
 var promiseNeededByFault = map[string]string{
-	faultspec.LateStart: traits.LateNode,
-	faultspec.DNS:       traits.UnresolvedNames,
-	"amnesia":           traits.EmptyNode,
+	faultspec.LateStart: declared.LateNode,
+	faultspec.DNS:       declared.UnresolvedNames,
+	"amnesia":           declared.EmptyNode,
 }
 
 // whyNot returns why a fault has taken effect in no test.

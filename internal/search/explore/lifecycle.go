@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -29,15 +29,15 @@ type lifecycleKind struct {
 // lifecycleKinds has the kinds in the order of their turns. Each promise has one kind before any has a second, so that
 // a short search tests all promises. Another order would give a turn another test.
 var lifecycleKinds = []lifecycleKind{
-	{promise: traits.EarlyPartition, fault: "partition", steps: lifecycle.earlyPartition},
-	{promise: traits.EmptyNode, fault: "amnesia", steps: lifecycle.emptyNode},
-	{promise: traits.UnresolvedNames, fault: faultspec.DNS, steps: lifecycle.startWithoutNames},
-	{promise: traits.EarlyCrash, fault: "kill-at", steps: lifecycle.crashAtFirstWrites},
-	{promise: traits.LateNode, fault: faultspec.LateStart, steps: lifecycle.lateNodes},
-	{promise: traits.StalledDisk, fault: "disk", steps: lifecycle.stalledLeader, outlastsServeWithin: true},
-	{promise: traits.EmptyNode, fault: "amnesia", steps: lifecycle.isolatedEmptyNode},
-	{promise: traits.UnresolvedNames, fault: faultspec.DNS, steps: lifecycle.restartWithoutNames},
-	{promise: traits.EarlyCrash, fault: "kill", steps: lifecycle.earlyKill},
+	{promise: declared.EarlyPartition, fault: "partition", steps: lifecycle.earlyPartition},
+	{promise: declared.EmptyNode, fault: "amnesia", steps: lifecycle.emptyNode},
+	{promise: declared.UnresolvedNames, fault: faultspec.DNS, steps: lifecycle.startWithoutNames},
+	{promise: declared.EarlyCrash, fault: "kill-at", steps: lifecycle.crashAtFirstWrites},
+	{promise: declared.LateNode, fault: faultspec.LateStart, steps: lifecycle.lateNodes},
+	{promise: declared.StalledDisk, fault: "disk", steps: lifecycle.stalledLeader, outlastsServeWithin: true},
+	{promise: declared.EmptyNode, fault: "amnesia", steps: lifecycle.isolatedEmptyNode},
+	{promise: declared.UnresolvedNames, fault: faultspec.DNS, steps: lifecycle.restartWithoutNames},
+	{promise: declared.EarlyCrash, fault: "kill", steps: lifecycle.earlyKill},
 }
 
 // These decide how long a node stays cut off or absent. The time after which a node gives up waiting for its peers has

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -192,7 +192,7 @@ func (s *search) testOf(c minimize.Case) trial.Test {
 	t.Plan.Rate = c.Rate
 	t.Plan.Runs = s.options.Runs
 	t.Plan.Nemesis = []string{"none"}
-	if t.Plan.Workload != requests.Application { // which ends with an upgrade
+	if t.Plan.Workload != declared.Application { // which ends with an upgrade
 		t.Plan.UpgradeTo = "" // the steps name their releases
 	}
 	t.Plan.Schedule = ""

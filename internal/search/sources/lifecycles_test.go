@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 )
@@ -16,11 +16,11 @@ import (
 func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 	// Each promise is mapped to the faults with which its tests begin, in alphabetical order.
 	for promise, want := range map[string]string{
-		"":                    "",
-		traits.LateNode:       "late-start",
-		traits.EarlyPartition: "partition",
-		traits.EarlyCrash:     "kill kill-at",
-		traits.EmptyNode:      "amnesia partition",
+		"":                      "",
+		declared.LateNode:       "late-start",
+		declared.EarlyPartition: "partition",
+		declared.EarlyCrash:     "kill kill-at",
+		declared.EmptyNode:      "amnesia partition",
 	} {
 		t.Run(fmt.Sprintf("promise=%v", promise), func(t *testing.T) {
 			of := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true)
@@ -51,7 +51,7 @@ func TestAStalledDiskOutlastsTheTimeInWhichAQuorumMustServe(t *testing.T) {
 		t.Fatal(err)
 	}
 	of := subjecttest.Calibrated(harness.Runner{}, plan, true)
-	of.System.Survives = []string{traits.StalledDisk}
+	of.System.Survives = []string{declared.StalledDisk}
 	of.System.ServeWithin = space.ServeWithin
 	next, err := NewLifecycles(of).Next()
 	if err != nil || next == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -77,10 +77,10 @@ func (s *Subject) SizeOfAtLeast(rule rules.Rule, least int) int {
 // scriptWorkload returns the workload whose operations the scripts use. It returns "" for an application without pairs.
 func (s *Subject) scriptWorkload() string {
 	switch {
-	case s.Plan.Workload != requests.Application:
+	case s.Plan.Workload != declared.Application:
 		return s.Plan.Workload
-	case slices.Contains(s.System.Workloads, requests.Pairs):
-		return requests.Pairs
+	case slices.Contains(s.System.Workloads, declared.Pairs):
+		return declared.Pairs
 	}
 	return ""
 }

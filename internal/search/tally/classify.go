@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
@@ -129,7 +129,7 @@ var routineExcuses = []string{
 	// It continues after known findings, and flips bits that checksums must reject.
 	checkers.RuleKnownOutage, "stopped-node", "detected-damage",
 	// A lost host and the exit of a witness are counted by themselves.
-	"lost-host", doubts.DisturbedWitness,
+	"lost-host", grounds.DisturbedWitness,
 	// The harness could not make the demand in full, so it has seen no violation.
 	"keyless-group", "unasked-node",
 }
@@ -137,7 +137,7 @@ var routineExcuses = []string{
 // describeUnproven returns the reason of a verdict for a result that may be a violation. It quotes a finding if the
 // excuse of that finding tells the user how to decide it.
 func describeUnproven(result checkers.Result) string {
-	advising := []string{doubts.UncheckedIndexes, doubts.UnknownVoters, doubts.UnknownQuorum, doubts.UnprovenObservation}
+	advising := []string{grounds.UncheckedIndexes, grounds.UnknownVoters, grounds.UnknownQuorum, grounds.UnprovenObservation}
 	for _, f := range result.Findings() {
 		if slices.ContainsFunc(advising, f.IsExcusedBy) {
 			text := strings.TrimSuffix(words.OneLine(f.Text), ".")

@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/damage"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -80,7 +79,7 @@ func (n *Nemesis) awaitTransfer(s *step) {
 
 func (n *Nemesis) awaitExits(s *step) {
 	p := s.Planned
-	limit := p.Params.Duration("patience") + stall.ExtraPatience(n.cluster.StopsWithin)
+	limit := p.Params.Duration("patience") + faultspec.ExtraPatience(n.cluster.StopsWithin)
 	switch {
 	case n.cluster.Stop == nil || !slices.ContainsFunc(p.Nodes, n.cluster.Runs):
 		n.activate(s, nil)
@@ -101,7 +100,7 @@ func (n *Nemesis) missExits(s *step, limit time.Duration) {
 	})
 	err := fmt.Errorf("a process did not exit within %s, so it was killed", limit)
 	if len(hung) > 0 {
-		err = &stall.Hang{Node: hung[0], Waited: limit, Err: err}
+		err = &faultspec.Hang{Node: hung[0], Waited: limit, Err: err}
 	}
 	n.miss(s, err)
 }

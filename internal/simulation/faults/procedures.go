@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/scheduler"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -128,7 +128,7 @@ func (n *Nemesis) healProcedure(s *step) {
 	case run.isLast:
 		n.end(s)
 		event := n.scheduler.Event(s.Planned, histories.Stuck, r.err)
-		event.Fault.Pending, event.Fault.Stalled = stall.Is(r.err)
+		event.Fault.Pending, event.Fault.Stalled = faultspec.IsStall(r.err)
 		n.record(event)
 	default:
 		s.Next = n.now + retryPause

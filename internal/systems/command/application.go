@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // OwnRequest is a request of an application, whose meaning Capsize does not know. A request can save values with
@@ -31,7 +31,7 @@ type OwnRequest struct {
 	// file has `consistency: linearizable` and no registers.
 	Fresh *bool `yaml:"fresh,omitempty"`
 
-	about     requests.Request
+	about     declared.Request
 	step      SequenceStep // with the default rules
 	usesGroup bool
 }
@@ -52,7 +52,7 @@ func (s *Spec) compileApplication() error {
 	switch {
 	case len(c.Changes) == 0 && len(c.Reads) > 0:
 		return errors.New("client.reads: want client.changes too")
-	case len(c.Changes) == 0 && slices.Contains(c.Workloads, requests.Application):
+	case len(c.Changes) == 0 && slices.Contains(c.Workloads, declared.Application):
 		return errors.New("client.workloads: the workload application needs client.changes and client.reads")
 	case max(len(c.Changes), len(c.Reads)) > maxOwnRequests:
 		return fmt.Errorf("client: want at most %d changes, and as many reads", maxOwnRequests)
@@ -61,7 +61,7 @@ func (s *Spec) compileApplication() error {
 	for _, name := range slices.Concat(slices.Sorted(maps.Keys(c.Changes)), slices.Sorted(maps.Keys(c.Reads))) {
 		_, isRead := c.Reads[name]
 		_, isChange := c.Changes[name]
-		about := requests.Request{Name: name, IsRead: isRead}
+		about := declared.Request{Name: name, IsRead: isRead}
 		own := c.ownRequest(name)
 		switch {
 		case isRead && isChange:
@@ -82,7 +82,7 @@ func (s *Spec) compileApplication() error {
 func (c *Requests) ownRequest(name string) *OwnRequest { return cmp.Or(c.Changes[name], c.Reads[name]) }
 
 // keyOfOwn returns the key of a request in the file.
-func keyOfOwn(r requests.Request) string {
+func keyOfOwn(r declared.Request) string {
 	if r.IsRead {
 		return "client.reads." + r.Name
 	}
@@ -133,7 +133,7 @@ func (r *OwnRequest) compile(spec *Spec) error {
 
 // compilePromises validates the keys shown-by and fresh.
 func (r *OwnRequest) compilePromises(spec *Spec, where string) error {
-	choices := append(slices.Sorted(maps.Keys(spec.Client.Reads)), requests.NoRead)
+	choices := append(slices.Sorted(maps.Keys(spec.Client.Reads)), declared.NoRead)
 	switch {
 	case r.Fresh != nil && !r.about.IsRead:
 		return fmt.Errorf("%s.fresh: only a read has this key", where)
@@ -142,16 +142,16 @@ func (r *OwnRequest) compilePromises(spec *Spec, where string) error {
 		return fmt.Errorf("%s.shown-by: only a change has this key", where)
 	case !slices.Contains(choices, r.ShownBy):
 		return fmt.Errorf("%s.shown-by: unknown read %q; %s", where, r.ShownBy, mistakes.Suggest(r.ShownBy, choices))
-	case r.ShownBy != requests.NoRead && !r.about.UsesValue:
+	case r.ShownBy != declared.NoRead && !r.about.UsesValue:
 		return fmt.Errorf("%s.shown-by: the change must send .Value, by which the read shows it", where)
 	}
 	r.about.ShownBy = r.ShownBy
 	switch {
 	case r.Fresh != nil && !*r.Fresh:
-		r.about.Freshness = requests.MayBeStale
+		r.about.Freshness = declared.MayBeStale
 	// In a file with registers, the key consistency may be meant only for those.
 	case r.Fresh != nil, slices.Contains(spec.Consistency, "linearizable") && !spec.Client.hasRegisters():
-		r.about.Freshness = requests.Fresh
+		r.about.Freshness = declared.Fresh
 	}
 	return nil
 }
@@ -197,4 +197,4 @@ func (c *Requests) orderOwnRequests(left []*OwnRequest) error {
 }
 
 // OwnRequests describes client.changes and client.reads. Each follows those whose values it needs.
-func (s *Spec) OwnRequests() []requests.Request { return s.Client.own }
+func (s *Spec) OwnRequests() []declared.Request { return s.Client.own }

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 )
 
@@ -31,22 +31,22 @@ func (c *programClient) own() ownClient {
 	return ownClient{system: c.system, cluster: c.cluster, node: c.node, program: c}
 }
 
-// Send implements [requests.Client].
-func (c *client) Send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+// Send implements [declared.Client].
+func (c *client) Send(ctx context.Context, name, key string, value int64) (declared.Answer, error) {
 	return c.own().send(ctx, name, key, value)
 }
 
-// Send implements [requests.Client].
-func (c *programClient) Send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+// Send implements [declared.Client].
+func (c *programClient) Send(ctx context.Context, name, key string, value int64) (declared.Answer, error) {
 	return c.own().send(ctx, name, key, value)
 }
 
-// CopyKept implements [requests.Keeper].
+// CopyKept implements [declared.Keeper].
 func (c *client) CopyKept(from, to string, edit func(string) string) {
 	c.system.copyKept(from, to, edit)
 }
 
-// CopyKept implements [requests.Keeper].
+// CopyKept implements [declared.Keeper].
 func (c *programClient) CopyKept(from, to string, edit func(string) string) {
 	c.system.copyKept(from, to, edit)
 }
@@ -63,11 +63,11 @@ func (s *System) copyKept(from, to string, edit func(string) string) {
 func (c ownClient) perform(ctx context.Context, f, key string, value histories.Value) (histories.Reply, error) {
 	parts, isNamed := value.Ints()
 	if !isNamed {
-		reads := f == requests.Read && len(c.system.spec.Client.Reads) > 0
+		reads := f == declared.Read && len(c.system.spec.Client.Reads) > 0
 		return histories.Reply{}, c.sendAny(ctx, reads, key, c.system.probeValue())
 	}
 	name, _ := histories.TextOf(parts[0])
-	if f == requests.Change {
+	if f == declared.Change {
 		_, err := c.send(ctx, name, key, parts[1])
 		return histories.Reply{}, err
 	}
@@ -84,7 +84,7 @@ func (s *System) probeValue() int64 { return 1_500_000_000 + s.requests.Add(1) }
 // sendAny shows whether the node serves changes, or reads. It tries each until one succeeds, because a request may
 // depend on the state of the key. If the node refuses some and fails none, it serves too.
 func (c ownClient) sendAny(ctx context.Context, reads bool, key string, value int64) error {
-	result := histories.Definite(requests.ErrNotKept)
+	result := histories.Definite(declared.ErrNotKept)
 	for _, r := range c.system.spec.Client.own {
 		if r.IsRead != reads {
 			if r.IsRead && len(r.Keeps) > 0 { // a later change may need its values, and reports if they are missing
@@ -94,9 +94,9 @@ func (c ownClient) sendAny(ctx context.Context, reads bool, key string, value in
 		}
 		_, err := c.send(ctx, r.Name, key, value)
 		switch {
-		case errors.Is(err, requests.ErrNotKept):
+		case errors.Is(err, declared.ErrNotKept):
 		case errors.As(err, new(*histories.Refusal)):
-			if errors.Is(result, requests.ErrNotKept) {
+			if errors.Is(result, declared.ErrNotKept) {
 				result = nil
 			}
 		case errors.As(err, new(answers.Error)) && !errors.Is(err, histories.ErrNotSent):
@@ -110,11 +110,11 @@ func (c ownClient) sendAny(ctx context.Context, reads bool, key string, value in
 
 // send sends a request once, and keeps the values of its answer for its key. A change that finds nothing, or whose
 // answer lacks such a value, counts as refused.
-func (c ownClient) send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+func (c ownClient) send(ctx context.Context, name, key string, value int64) (declared.Answer, error) {
 	r := c.system.spec.Client.ownRequest(name)
 	values := c.system.keptByKey.of(key)
 	if slices.ContainsFunc(r.about.Needs, func(name string) bool { return values[name] == "" }) {
-		return requests.Answer{}, histories.Definite(requests.ErrNotKept)
+		return declared.Answer{}, histories.Definite(declared.ErrNotKept)
 	}
 	about := operation{Key: key, Value: value, Request: c.system.requests.Add(1)}
 	exchange := c.call
@@ -123,7 +123,7 @@ func (c ownClient) send(ctx context.Context, name, key string, value int64) (req
 	}
 	answer, err := exchange(ctx, r, about, values)
 	own := Request{Answers: r.step.Answers[:len(r.Answers)]}
-	result := requests.Answer{
+	result := declared.Answer{
 		Data: answer.data, Status: answer.status, IsAssumed: !r.Program && own.ruleFor(&answer) == nil,
 	}
 	r.step.showToWatcher(ctx, answers.Received{Node: c.node, IsStated: !result.IsAssumed, Err: err}, answer)
@@ -182,7 +182,7 @@ func (c ownClient) call(
 func (c ownClient) askProgram(
 	ctx context.Context, r *OwnRequest, about operation, values map[string]string,
 ) (httpAnswer, error) {
-	asked := request{Workload: requests.Application, F: r.about.Name, Key: about.Key, Args: make(map[string]any)}
+	asked := request{Workload: declared.Application, F: r.about.Name, Key: about.Key, Args: make(map[string]any)}
 	if !r.about.IsRead {
 		asked.Value = about.Value
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -30,14 +30,14 @@ func TestARequestOfAnApplicationGetsWhatWasKeptForItsKey(t *testing.T) {
   reads:
     show: {method: GET, path: '/show/{{.Key}}'}
 `, map[string]string{"/open/k1": `201 {"id": "a7"}`, "/open/k2": "409 full", "/show/k2": "404 none"})
-	client := clientOf(t, s, s.cluster).(requests.Client)
+	client := clientOf(t, s, s.cluster).(declared.Client)
 	if _, err := client.Send(t.Context(), "open", "k1", 5); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := client.Send(t.Context(), "open", "k2", 6); !errors.As(err, new(*histories.Refusal)) {
 		t.Errorf("409: %v", err)
 	}
-	if _, err := client.Send(t.Context(), "close", "k2", 7); !errors.Is(err, requests.ErrNotKept) {
+	if _, err := client.Send(t.Context(), "close", "k2", 7); !errors.Is(err, declared.ErrNotKept) {
 		t.Errorf("without an ID: %v", err)
 	}
 	if answer, err := client.Send(t.Context(), "show", "k2", 0); err != nil || answer.Found {
@@ -58,7 +58,7 @@ func TestAProgramAnswersTheRequestsOfAnApplicationWithAnyJSON(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := clientOf(t, system, pair{}).(requests.Client)
+	client := clientOf(t, system, pair{}).(declared.Client)
 	if _, err := client.Send(t.Context(), "open", "k1", 5); err != nil {
 		t.Fatal(err)
 	}
@@ -79,15 +79,15 @@ func TestTheOwnerOfAPlainLockReleasesItWithItsToken(t *testing.T) {
 `, map[string]string{"/a": `200 {"token": "17"}`, "/b": `200 {"token": 17011662350295502848}`})
 	perform := func(f, lock string) (histories.Reply, error) {
 		client := clientOf(t, s, s.cluster).(workloads.ByName)
-		return client.PerformByName(t.Context(), requests.PlainLock, f, lock, histories.Int(3))
+		return client.PerformByName(t.Context(), declared.PlainLock, f, lock, histories.Int(3))
 	}
-	if reply, err := perform(requests.Acquire, "a"); err != nil || reply.Revision != 17 {
+	if reply, err := perform(declared.Acquire, "a"); err != nil || reply.Revision != 17 {
 		t.Errorf("%+v, %v", reply, err)
 	}
-	if _, err := perform(requests.Release, "a"); err != nil || s.got[1] != "/release 3 17" {
+	if _, err := perform(declared.Release, "a"); err != nil || s.got[1] != "/release 3 17" {
 		t.Errorf("%q, %v", s.got, err)
 	}
-	if _, err := perform(requests.Acquire, "b"); err == nil || !strings.Contains(err.Error(), "virtual-date") {
+	if _, err := perform(declared.Acquire, "b"); err == nil || !strings.Contains(err.Error(), "virtual-date") {
 		t.Errorf("a token beyond 63 bits: %v", err)
 	}
 }
@@ -107,10 +107,10 @@ func TestReleaseAndRenewGetWhatTheirAcquireHasKept(t *testing.T) {
       release: {method: PUT, path: '/release/{{.Kept "session"}}/{{.Kept "grant"}}', answers: *ok}
 `
 	s := newScriptedServer(t, file, map[string]string{"/session/1": `200 {"id": "a"}`, "/session/2": `200 {"id": "b"}`, "/lock": "200 granted"})
-	for _, f := range []string{requests.Acquire, requests.Renew, requests.Release} {
+	for _, f := range []string{declared.Acquire, declared.Renew, declared.Release} {
 		for owner := range int64(2) {
 			client := clientOf(t, s, s.cluster).(workloads.ByName)
-			if _, err := client.PerformByName(t.Context(), requests.PlainLock, f, "x", histories.Int(owner+1)); err != nil {
+			if _, err := client.PerformByName(t.Context(), declared.PlainLock, f, "x", histories.Int(owner+1)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -132,7 +132,7 @@ client:
   changes: {add: {method: PUT, path: '/{{.Group}}', answers: [{status: 201, means: ok}]}}
 `, map[string]string{"/a": "201 new", "/b": "200 fine"})
 	for key, want := range map[string]bool{"a1": false, "b1": true} {
-		answer, err := clientOf(t, s, s.cluster).(requests.Client).Send(t.Context(), "add", key, 1)
+		answer, err := clientOf(t, s, s.cluster).(declared.Client).Send(t.Context(), "add", key, 1)
 		if err != nil || answer.IsAssumed != want {
 			t.Errorf("%s: %+v, %v", key, answer, err)
 		}
@@ -194,7 +194,7 @@ func TestAConflictIsARefusalUnlessItSaysThatTheNodeDoesNotLead(t *testing.T) {
 	s := newScriptedServer(t, withoutClient+"client: {changes: {add: {method: PUT, path: '/{{.Key}}'}}}",
 		map[string]string{"/a": "409 NOT_LEADER", "/b": "409 the team has a leader"})
 	for key, want := range map[string]bool{"a": true, "b": false} {
-		_, err := clientOf(t, s, s.cluster).(requests.Client).Send(t.Context(), "add", key, 1)
+		_, err := clientOf(t, s, s.cluster).(declared.Client).Send(t.Context(), "add", key, 1)
 		if errors.As(err, new(*histories.NotLeader)) != want {
 			t.Errorf("%s: %v", key, err)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -113,11 +113,11 @@ func (s *Spec) checkVirtualDate() error {
 func (s *Spec) checkSurvives() error {
 	for _, value := range s.Traits.Survives {
 		switch {
-		case !slices.Contains(traits.Survivable, value):
-			return fmt.Errorf("survives: %q: want one of %s", value, strings.Join(traits.Survivable, ", "))
-		case value == traits.UnresolvedNames && !s.PeersByName:
+		case !slices.Contains(declared.Survivable, value):
+			return fmt.Errorf("survives: %q: want one of %s", value, strings.Join(declared.Survivable, ", "))
+		case value == declared.UnresolvedNames && !s.PeersByName:
 			return fmt.Errorf("survives: %s needs peers-by-name", value)
-		case traits.NeedsData(value) && s.Data == "":
+		case declared.NeedsData(value) && s.Data == "":
 			return fmt.Errorf("survives: %s needs data", value)
 		}
 	}

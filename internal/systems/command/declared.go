@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -15,7 +15,7 @@ import (
 // mainWorkloads are the workloads that can take the place of registers. Those whose reads show most come first.
 var mainWorkloads = []string{
 	"set", "list-append", queueWorkload, "list-transactions", "register-transactions", "bank", "ranges", "counter",
-	kafkaWorkload, requests.Application, lockWorkload, requests.PlainLock, "unique-ids", "g-set", "broadcast",
+	kafkaWorkload, declared.Application, lockWorkload, declared.PlainLock, "unique-ids", "g-set", "broadcast",
 	"g-counter", "pn-counter", "echo",
 }
 
@@ -43,7 +43,7 @@ func (c *Requests) hasRegisters() bool {
 // declares reports whether clients perform the operations of a workload by their names.
 func (c *Requests) declares(workload string) bool {
 	listed := slices.Contains(c.Workloads, workload) && !slices.Contains(registerWorkloads, workload)
-	return listed || c.Operations[workload] != nil || workload == requests.Application && len(c.Changes) > 0
+	return listed || c.Operations[workload] != nil || workload == declared.Application && len(c.Changes) > 0
 }
 
 // MainWorkload returns the workload that takes the place of registers; "" if the system has registers.

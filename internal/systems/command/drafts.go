@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 )
@@ -19,7 +19,7 @@ func checkFinished(root *yaml.Node) error {
 	if hasServices && yamlfile.ValueOf(root, "client").IsZero() {
 		return errors.New("this is a compose file; run `checker init` with its path to make a system file from it")
 	}
-	open := gaps.Open(root)
+	open := mistakes.OpenGaps(root)
 	if len(open) == 0 {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // This file decides which requests the key removes-duplicates lets a client repeat.
@@ -56,7 +56,7 @@ func (s *Spec) compileDuplicates() error {
 // Locks are left out, because their clients keep tokens and send further requests by themselves.
 func allowsRepetition(workload string) bool {
 	_, hasRequests := operations[workload]
-	return workload == "" || hasRequests && workload != requests.PlainLock
+	return workload == "" || hasRequests && workload != declared.PlainLock
 }
 
 // carriesID reports whether the request tells the server its ID.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 )
 
 // This file decides whether a template that has failed during a run is a mistake of the file. For a command or a
@@ -159,15 +159,15 @@ func (s *System) mistake() error {
 		return err
 	}
 	if err := s.mistakeInAnswers(); err != nil {
-		return doubts.Misreading{Part: doubts.PartAnswers, Err: err}
+		return grounds.Misreading{Part: grounds.PartAnswers, Err: err}
 	}
 	if s.spec.Status != nil {
 		if err := s.spec.Status.leader.mistake(true); err != nil {
-			return doubts.Misreading{Part: doubts.PartRoles, Err: err}
+			return grounds.Misreading{Part: grounds.PartRoles, Err: err}
 		}
 	}
 	if err := cmp.Or(s.wrongIndex.get(), s.spec.silence()); err != nil {
-		return doubts.Misreading{Part: doubts.PartIndexes, Err: err}
+		return grounds.Misreading{Part: grounds.PartIndexes, Err: err}
 	}
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
 	"github.com/capsize-raft/capsize/internal/lockstep/guest"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // maxFiles bounds a directory, because each file is copied to each node for each run.
@@ -41,7 +41,7 @@ func (f File) find(base string) ([]clusters.File, error) {
 	if !filepath.IsAbs(from) {
 		from = filepath.Join(base, from)
 	}
-	to := cmp.Or(fixedpaths.Staged(f.To), filepath.Base(f.From))
+	to := cmp.Or(declared.Staged(f.To), filepath.Base(f.From))
 	info, err := os.Stat(from)
 	switch {
 	case err == nil && info.IsDir():

@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // maxFileTemplateBytes bounds all templates among the files together, because they are a part of the request that
@@ -103,7 +103,7 @@ func (s *System) textFiles(c clusters.Cluster, view *nodeView) (files []clusters
 		if err != nil {
 			return nil, t.template.explain(err, data)
 		}
-		files = append(files, clusters.TextFile{Path: fixedpaths.Target(view.Dir, t.Name), Text: text, Mode: t.Mode})
+		files = append(files, clusters.TextFile{Path: declared.TargetOf(view.Dir, t.Name), Text: text, Mode: t.Mode})
 	}
 	if !s.spec.usesTLS() {
 		return files, nil

@@ -10,7 +10,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -93,7 +93,7 @@ func (s *System) retry(ctx context.Context, try func(context.Context) error) err
 		limited, cancel := context.WithTimeout(ctx, cmp.Or(s.spec.AdminTimeout, stepLimit))
 		err := try(limited)
 		cancel()
-		if err == nil || errors.Is(err, requests.ErrUnfit) {
+		if err == nil || errors.Is(err, declared.ErrUnfit) {
 			return err
 		}
 		if last == nil || !isEnding(ctx) { // an attempt that was cut off explains nothing

@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/certs"
 	"github.com/capsize-raft/capsize/internal/base/protofiles"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 const grpcFile = `
@@ -253,8 +253,8 @@ func TestEveryKindOfRequestCanBeAGRPCCallWithTLSAndMetadata(t *testing.T) {
 	if reply, err := kv.watch(ctx, "w/", 6); reply.Revision != 7 {
 		t.Errorf("watch: %+v, %v", reply, err)
 	}
-	for _, f := range []string{requests.Acquire, requests.Release} {
-		if _, err := kv.PerformByName(ctx, requests.PlainLock, f, "lock", histories.Int(1)); err != nil {
+	for _, f := range []string{declared.Acquire, declared.Release} {
+		if _, err := kv.PerformByName(ctx, declared.PlainLock, f, "lock", histories.Int(1)); err != nil {
 			t.Errorf("%s: %v", f, err)
 		}
 	}
@@ -333,7 +333,7 @@ func TestACallThatDoesNotFitTheServerIsAMistakeOfTheFile(t *testing.T) {
 	} {
 		kv, _ := grpcNode(t, reflecting(t, c.version), "protos:", "#", "kv.Store.Call", c.method)
 		_, err := kv.Get(t.Context(), "k")
-		if !errors.Is(err, requests.ErrUnfit) || !strings.Contains(err.Error(), want) || kv.system.mistake() == nil {
+		if !errors.Is(err, declared.ErrUnfit) || !strings.Contains(err.Error(), want) || kv.system.mistake() == nil {
 			t.Errorf("got %v, want a mistake with %q", err, want)
 		}
 	}

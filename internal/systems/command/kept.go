@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // This file has the values that steps keep from their answers, and decides which templates may use them.
@@ -257,8 +257,8 @@ func (s *Spec) visibleInOrder(formed []string) map[string][]string {
 	for _, r := range s.Client.own {
 		visible[keyOfOwn(r)] = slices.Concat(formed, r.Needs)
 	}
-	for _, f := range []string{requests.Release, requests.Renew} {
-		visible["client.operations."+requests.PlainLock+"."+f] = slices.Concat(formed, s.keptByAcquire())
+	for _, f := range []string{declared.Release, declared.Renew} {
+		visible["client.operations."+declared.PlainLock+"."+f] = slices.Concat(formed, s.keptByAcquire())
 	}
 	for name, fault := range s.Faults {
 		visible["faults."+name+".heal"] = fault.Inject.addNamesTo(formed)

@@ -3,7 +3,7 @@ package command
 import (
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // This file has the groups of the keys at the top level of a system file. The comment of each field is written for users,
@@ -175,5 +175,5 @@ type PromiseKeys struct {
 	// StableLeader is true if a follower that returns from a partition causes no election, as with PreVote.
 	StableLeader bool `yaml:"stable-leader,omitempty"`
 	// Traits are further keys that say how the system behaves.
-	Traits traits.Declared `yaml:",inline"`
+	Traits declared.Traits `yaml:",inline"`
 }

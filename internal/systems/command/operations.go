@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // result is what an operation returns.
@@ -36,7 +36,7 @@ var operations = map[string]map[string]result{
 	"unique-ids":            {"generate": number},
 	"list-transactions":     {"txn": lists},
 	"register-transactions": {"txn": numbers},
-	requests.PlainLock:      {requests.Acquire: lockToken, requests.Renew: lockToken, requests.Release: nothing},
+	declared.PlainLock:      {declared.Acquire: lockToken, declared.Renew: lockToken, declared.Release: nothing},
 }
 
 // compileOperations validates the requests of the other workloads. Each workload needs all of its operations.
@@ -45,7 +45,7 @@ func (c *Requests) compileOperations() error {
 		where, written := "client.operations."+workload, c.Operations[workload]
 		want, known := operations[workload]
 		if !known {
-			if workload == requests.Application {
+			if workload == declared.Application {
 				return fmt.Errorf("%s: want these requests in client.changes and client.reads", where)
 			}
 			if slices.Contains(mainWorkloads, workload) {
@@ -65,7 +65,7 @@ func (c *Requests) compileOperations() error {
 			switch {
 			case isQueueRead && c.Queue.Drain && r != nil:
 				return fmt.Errorf("%s.read: it would never be sent, because client.queue.drain is true", where)
-			case isQueueRead && c.Queue.Drain, f == requests.Renew && r == nil:
+			case isQueueRead && c.Queue.Drain, f == declared.Renew && r == nil:
 				continue
 			case isQueueRead && r == nil:
 				return fmt.Errorf("%s: want a request for read too, or queue: {drain: true} in client", where)
@@ -92,9 +92,9 @@ func (c *client) PerformByName(
 	switch {
 	case workload == watchWorkload && c.spec.Watches():
 		return performOnSpace(ctx, c, f, key, value)
-	case workload == requests.Application:
+	case workload == declared.Application:
 		return c.own().perform(ctx, f, key, value)
-	case workload == requests.PlainLock:
+	case workload == declared.PlainLock:
 		return c.system.performOnPlainLock(ctx, c.sendToLock, f, key, value)
 	}
 	r := c.spec.Client.Operations[workload][f]

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Lock is what a system promises for its locks.
@@ -26,19 +26,19 @@ type Lock struct {
 }
 
 // Locks returns what the file says about its locks.
-func (s *Spec) Locks() requests.Lock {
+func (s *Spec) Locks() declared.Lock {
 	own := s.Client.Lock
 	lease, _ := time.ParseDuration(own.Lease) // 0 for none
-	return requests.Lock{
+	return declared.Lock{
 		IsStated: own.Lease != "", Lease: lease, Fencing: own.Fencing,
-		Renews: own.Renews || s.Client.Operations[requests.PlainLock][requests.Renew] != nil,
+		Renews: own.Renews || s.Client.Operations[declared.PlainLock][declared.Renew] != nil,
 	}
 }
 
 func (s *Spec) checkLock() error {
 	c := &s.Client
 	switch lock := s.Locks(); {
-	case c.Lock != Lock{} && !c.declares(requests.PlainLock) && !c.declares(lockWorkload):
+	case c.Lock != Lock{} && !c.declares(declared.PlainLock) && !c.declares(lockWorkload):
 		return errors.New("client.lock: want the workload plain-lock or lock too, in client.workloads or client.operations")
 	case lock.IsStated && c.Lock.Lease != "none" && lock.Lease <= 0:
 		return fmt.Errorf("client.lock.lease: %q: want a duration with a unit, such as 2s, or none", c.Lock.Lease)
@@ -88,18 +88,18 @@ type lockRequest func(ctx context.Context, f string, o operation) (token string,
 func (s *System) performOnPlainLock(
 	ctx context.Context, send lockRequest, f, lock string, value histories.Value,
 ) (reply histories.Reply, err error) {
-	if f == requests.Probe {
+	if f == declared.Probe {
 		owner := histories.Int(s.probeValue())
 		lock += "-" + owner.String()
-		if _, err := s.performOnPlainLock(ctx, send, requests.Acquire, lock, owner); err != nil {
+		if _, err := s.performOnPlainLock(ctx, send, declared.Acquire, lock, owner); err != nil {
 			return reply, err
 		}
-		_, _ = s.performOnPlainLock(ctx, send, requests.Release, lock, owner) // nobody needs this lock again
+		_, _ = s.performOnPlainLock(ctx, send, declared.Release, lock, owner) // nobody needs this lock again
 		return reply, nil
 	}
 	owner, _ := value.Int()
 	held := s.grants.of(owner)
-	if f == requests.Acquire {
+	if f == declared.Acquire {
 		held.values = make(map[string]string)
 	}
 	token, err := send(ctx, f, operation{Key: lock, Value: owner, Token: held.token, kept: &kept{values: held.values}})
@@ -110,11 +110,11 @@ func (s *System) performOnPlainLock(
 		return reply, refusalWith{"refused"}
 	case err != nil:
 		return reply, err
-	case f == requests.Release:
+	case f == declared.Release:
 		held = grant{}
 	}
 	s.grants.set(owner, held)
-	if f != requests.Acquire || !s.spec.Client.Lock.Fencing {
+	if f != declared.Acquire || !s.spec.Client.Lock.Fencing {
 		return reply, nil
 	}
 	reply.Revision, err = parseToken(token)
@@ -138,7 +138,7 @@ func parseToken(text string) (int64, error) {
 
 // sendToLock is the [lockRequest] of the requests in the file.
 func (c *client) sendToLock(ctx context.Context, f string, o operation) (token string, err error) {
-	r := c.spec.Client.Operations[requests.PlainLock][f]
+	r := c.spec.Client.Operations[declared.PlainLock][f]
 	_, answer, err := c.exchange(ctx, r, o)
 	if err != nil {
 		return "", err
@@ -147,7 +147,7 @@ func (c *client) sendToLock(ctx context.Context, f string, o operation) (token s
 	if rule.Means == meansNotFound {
 		return "", new(histories.Refusal)
 	}
-	if f == requests.Acquire {
+	if f == declared.Acquire {
 		if err := c.system.keepOfGrant(answer, o.values); err != nil {
 			return "", err
 		}
@@ -164,7 +164,7 @@ func (c *client) sendToLock(ctx context.Context, f string, o operation) (token s
 
 // sendToLock is the [lockRequest] of the program, which gets each token as the JSON that it has returned.
 func (c *programClient) sendToLock(ctx context.Context, f string, o operation) (token string, err error) {
-	r := request{Workload: requests.PlainLock, F: f, Key: o.Key, Value: o.Value}
+	r := request{Workload: declared.PlainLock, F: f, Key: o.Key, Value: o.Value}
 	if o.Token != "" {
 		r.Args = map[string]any{"token": decode([]byte(o.Token))}
 	}

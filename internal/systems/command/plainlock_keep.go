@@ -8,7 +8,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // The request that acquires a plain lock has the key keep. [Request] cannot have a field for it, because it is embedded
@@ -16,7 +16,7 @@ import (
 
 // acquireIn returns the mapping of that request in a system file.
 func acquireIn(root *yaml.Node) *yaml.Node {
-	return yamlfile.ValueOf(root, "client", "operations", requests.PlainLock, requests.Acquire)
+	return yamlfile.ValueOf(root, "client", "operations", declared.PlainLock, declared.Acquire)
 }
 
 // takeKeepOfAcquire reads the key, and removes it from the file.
@@ -46,7 +46,7 @@ func (s *Spec) marshal() ([]byte, error) {
 }
 
 func (c *Requests) compileKeepOfAcquire() error {
-	r := c.Operations[requests.PlainLock][requests.Acquire]
+	r := c.Operations[declared.PlainLock][declared.Acquire]
 	if r == nil {
 		return nil
 	}

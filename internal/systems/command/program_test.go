@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -207,7 +207,7 @@ func TestAnIndexThatIsNoNaturalNumberIsAMistakeOfTheProgram(t *testing.T) {
 			t.Errorf("%s: %+v, %v", field, status, err)
 		}
 		_ = client.Close()
-		if err := system.mistake(); (err != nil) != isWrong || isWrong && doubts.PartOf(err) != doubts.PartIndexes {
+		if err := system.mistake(); (err != nil) != isWrong || isWrong && grounds.PartOf(err) != grounds.PartIndexes {
 			t.Errorf("%s: the mistake is %v", field, err)
 		}
 	}

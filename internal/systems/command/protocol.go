@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -52,9 +52,9 @@ func (c *programClient) PerformByName(
 	switch {
 	case workload == watchWorkload && c.spec.Watches():
 		return performOnSpace(ctx, c, f, key, value)
-	case workload == requests.Application:
+	case workload == declared.Application:
 		return c.own().perform(ctx, f, key, value)
-	case workload == requests.PlainLock:
+	case workload == declared.PlainLock:
 		return c.system.performOnPlainLock(ctx, c.sendToLock, f, key, value)
 	}
 	r := request{Workload: workload, F: f, Key: key, Value: value}
@@ -119,7 +119,7 @@ var programResults = map[string]map[string]result{
 
 // answerValue decodes the value in an answer, which may be absent. A number may be text.
 func answerValue(r request, text json.RawMessage) (value histories.Value, err error) {
-	if text == nil || r.Workload == requests.Application || r.Workload == requests.PlainLock { // these take any JSON
+	if text == nil || r.Workload == declared.Application || r.Workload == declared.PlainLock { // these take any JSON
 		return histories.Nil, nil
 	}
 	var large string

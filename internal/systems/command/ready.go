@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 )
 
@@ -125,7 +125,7 @@ func (s *System) readyAt(c clusters.Cluster, node string) func(context.Context) 
 }
 
 // ownErrors are the words in which Capsize itself reports an ordinary outcome of an operation.
-var ownErrors = []error{errNotReady, errOldToken, requests.ErrNotKept}
+var ownErrors = []error{errNotReady, errOldToken, declared.ErrNotKept}
 
 // documented returns the capability Documented of clients. The file need not list [ownErrors].
 func (s *Spec) documented() func(text string) bool {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Retention says which values of a change an application keeps at least. With both keys, a value stays only while both
@@ -38,7 +38,7 @@ func (r *OwnRequest) compileRetention(where string) error {
 	case kept.Count < 0 || kept.Time < 0 || *kept == Retention{}:
 		return fmt.Errorf("%s: want a positive count, a positive time or both, as in {count: 100, time: 30s}", where)
 	}
-	r.about.Retention = requests.Retention(*r.Retention)
+	r.about.Retention = declared.Retention(*r.Retention)
 	return nil
 }
 

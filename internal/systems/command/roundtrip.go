@@ -11,7 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/systems/web"
 )
 
@@ -67,7 +67,7 @@ func tooManyRedirects(last *http.Request) error {
 func (c *client) callMethod(r *Request, request *http.Request) (*http.Response, httpAnswer, error) {
 	answer, err := c.system.grpc.exchange(c.web, r.grpc, request)
 	if errors.As(err, new(*histories.HarnessError)) {
-		err = fmt.Errorf("%s: %w: %w", r.where, requests.ErrUnfit, err)
+		err = fmt.Errorf("%s: %w: %w", r.where, declared.ErrUnfit, err)
 		c.system.failure.note(err)
 	}
 	response := &http.Response{Status: answers.StatusName(answer.status), StatusCode: answer.status, Header: answer.header}

@@ -18,7 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -129,7 +129,7 @@ type Requests struct {
 	// Reads has up to 50 requests that read an application's state.
 	Reads map[string]*OwnRequest `yaml:"reads,omitempty"`
 
-	own []requests.Request
+	own []declared.Request
 	// acquire has the key keep of the request that acquires a plain lock.
 	acquire SequenceStep
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
 )
 
@@ -135,4 +135,4 @@ func TestAWrongSelectorAndAMissingRoleAreNamed(t *testing.T) {
 }
 
 // Starter returns a template for a system file. Its comments refer to the file as path.
-func Starter(path string) string { return gaps.WithExamples(MarkedStarter(path, "")) }
+func Starter(path string) string { return mistakes.WithExamples(MarkedStarter(path, "")) }

@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
@@ -40,7 +39,7 @@ type disk struct {
 	truncated   map[*inode]uint64     // the serial number of the latest truncation, unless it is committed
 	directories map[string]*directory // by real path
 
-	rules        diskrules.Set
+	rules        faultspec.RuleSet
 	rulesChanged event
 	usage        usage
 	keys         keyWatch
@@ -63,7 +62,7 @@ type part struct {
 
 const (
 	pageSize   = 4096
-	sectorSize = diskrules.SectorSize
+	sectorSize = faultspec.SectorSize
 	// maxSyncTime is the virtual time that an fsync of a healthy disk takes at most.
 	maxSyncTime = 2 * time.Millisecond
 )
@@ -186,10 +185,10 @@ func (p *Process) syncRange(node *inode, how journal.Call, from, to int64, realP
 	sync := d.journal.Begin(node, how)
 	d.keys.readMapped()
 	keys := d.keys.BeginSync(node.real)
-	var verdict diskrules.Verdict
+	var verdict faultspec.DiskVerdict
 	var err error
 	if realPath != nil {
-		verdict, err = p.meetRules(diskrules.Operation{On: faultspec.OnFsync}, realPath)
+		verdict, err = p.meetRules(faultspec.DiskOperation{On: faultspec.OnFsync}, realPath)
 	}
 	if verdict.Lose {
 		node.dropUnsynced(began)

@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
@@ -216,9 +215,9 @@ func (f *file) changeAttributes(c *call) error {
 }
 
 // meetRules applies the faults of the disk to an operation on the file.
-func (f *file) meetRules(o diskrules.Operation) (diskrules.Verdict, error) {
+func (f *file) meetRules(o faultspec.DiskOperation) (faultspec.DiskVerdict, error) {
 	if !f.covered {
-		return diskrules.Verdict{}, nil
+		return faultspec.DiskVerdict{}, nil
 	}
 	return f.process.meetRules(o, f.realPath)
 }
@@ -235,10 +234,10 @@ func (f *file) readAt(b []byte, offset int64) (int, error) {
 		return 0, syscall.EBADF
 	}
 	size := min(int64(len(b)), f.inode.size-offset)
-	var verdict diskrules.Verdict
+	var verdict faultspec.DiskVerdict
 	var err error
 	if size > 0 && !f.isDirectory {
-		verdict, err = f.meetRules(diskrules.Operation{On: faultspec.OnRead, Offset: offset, Size: size, Data: true})
+		verdict, err = f.meetRules(faultspec.DiskOperation{On: faultspec.OnRead, Offset: offset, Size: size, Data: true})
 	}
 	if err != nil {
 		return 0, err
@@ -289,7 +288,7 @@ func (f *file) write(b []byte, offset int64) (n int, end int64, err error) {
 	if appends {
 		offset = f.inode.size
 	}
-	operation := diskrules.Operation{On: faultspec.OnWrite, Offset: offset, Size: int64(len(b)), Data: true}
+	operation := faultspec.DiskOperation{On: faultspec.OnWrite, Offset: offset, Size: int64(len(b)), Data: true}
 	verdict, err := f.meetRules(operation)
 	if err != nil {
 		return 0, 0, err
@@ -335,7 +334,7 @@ func (f *file) truncate(size int64) error {
 		return syscall.EINVAL
 	}
 	if size > f.inode.size {
-		if _, err := f.meetRules(diskrules.Operation{On: faultspec.OnWrite, Offset: size}); err != nil {
+		if _, err := f.meetRules(faultspec.DiskOperation{On: faultspec.OnWrite, Offset: size}); err != nil {
 			return err
 		}
 	}

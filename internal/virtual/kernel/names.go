@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
@@ -171,7 +170,7 @@ func (p *Process) mayChangeName(realPath string) error {
 	if !d.covers(realPath) {
 		return nil
 	}
-	_, err := p.meetRules(diskrules.Operation{On: faultspec.OnCreate}, func() string { return realPath })
+	_, err := p.meetRules(faultspec.DiskOperation{On: faultspec.OnCreate}, func() string { return realPath })
 	return err
 }
 

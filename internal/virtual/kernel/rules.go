@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/faults/damage"
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 )
 
@@ -74,14 +73,14 @@ func (h *Host) RemoveData() error {
 
 // meetRules decides what happens to an operation on a file of the data, and waits as long as that takes. The error is
 // that of the operation.
-func (p *Process) meetRules(o diskrules.Operation, realPath func() string) (diskrules.Verdict, error) {
+func (p *Process) meetRules(o faultspec.DiskOperation, realPath func() string) (faultspec.DiskVerdict, error) {
 	d := &p.host.disk
 	if len(d.rules) == 0 {
-		return diskrules.Verdict{}, nil
+		return faultspec.DiskVerdict{}, nil
 	}
 	file := realPath()
 	if !d.covers(file) {
-		return diskrules.Verdict{}, nil
+		return faultspec.DiskVerdict{}, nil
 	}
 	o.File = strings.TrimPrefix(file, d.data+"/")
 	verdict := d.rules.Judge(o, time.Now(), p.host.random)
@@ -96,7 +95,7 @@ func (p *Process) meetRules(o diskrules.Operation, realPath func() string) (disk
 		return now
 	})
 	if err != nil {
-		return diskrules.Verdict{}, err
+		return faultspec.DiskVerdict{}, err
 	}
 	if verdict.Errno != 0 {
 		return verdict, verdict.Errno

@@ -7,15 +7,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 
-// MessageLog returns the text of a [peerlog.File]. origin is the time 0 of the history, as a time of the messages, and
+// MessageLog returns the text of a [loglines.PeerFile]. origin is the time 0 of the history, as a time of the messages, and
 // nodeOf returns the node of a process. It returns nil if two nodes have the same ID, as in different Raft groups.
 func MessageLog(messages []*observed.Message, origin int64, nodeOf func(process any) string) []byte {
 	nodes := make(map[observed.ID]string)
-	members := make(peerlog.Members)
+	members := make(loglines.PeerMembers)
 	for _, m := range messages {
 		node := nodeOf(m.Process)
 		if cmp.Or(nodes[m.Own], node) != node {
@@ -33,7 +33,7 @@ func MessageLog(messages []*observed.Message, origin int64, nodeOf func(process 
 		if m.IsStart {
 			continue
 		}
-		line := peerlog.Message{
+		line := loglines.PeerMessage{
 			At: time.Duration(m.Time - origin), IsReceived: m.IsReceived, From: nodes[m.Own],
 			To: cmp.Or(nodes[m.Peer], "unknown"), Text: describeMessage(m),
 		}

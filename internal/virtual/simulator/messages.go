@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/nodes/peerlog"
+	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 	"github.com/capsize-raft/capsize/internal/virtual/kernel"
 	"github.com/capsize-raft/capsize/internal/virtual/librarytrace"
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
@@ -34,9 +34,9 @@ func (t *test) saveMessages() {
 		return
 	}
 	if !areAll {
-		t.note("%s has only the first %d messages", peerlog.File, len(messages))
+		t.note("%s has only the first %d messages", loglines.PeerFile, len(messages))
 	}
-	if err := files.WriteFile(filepath.Join(filepath.Dir(t.History), peerlog.File), log); err != nil {
+	if err := files.WriteFile(filepath.Join(filepath.Dir(t.History), loglines.PeerFile), log); err != nil {
 		t.note("%v", err)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/crashes"
-	"github.com/capsize-raft/capsize/internal/nodes/fixedpaths"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
 	"github.com/capsize-raft/capsize/internal/run/launch"
 	"github.com/capsize-raft/capsize/internal/run/phases"
@@ -182,7 +182,7 @@ func (t *test) install() error {
 	for _, file := range files {
 		for _, name := range t.Nodes {
 			n := t.hosts.nodes[name]
-			if err := copyFile(file.Local, n.host.Claim(fixedpaths.Target(n.Dir(), file.Name)), file.Mode); err != nil {
+			if err := copyFile(file.Local, n.host.Claim(declared.TargetOf(n.Dir(), file.Name)), file.Mode); err != nil {
 				return fmt.Errorf("install %s on %s: %w", file.Name, name, err)
 			}
 		}

@@ -11,8 +11,8 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
@@ -143,7 +143,7 @@ func (o operated) Heal(ctx context.Context) (healed bool, err error) {
 	fault := *event.Fault
 	fault.Phase = histories.Stuck
 	fault.Proof = nil
-	fault.Pending, fault.Stalled = stall.Is(err)
+	fault.Pending, fault.Stalled = faultspec.IsStall(err)
 	event.Fault = &fault
 	event.Error = fmt.Sprint("not every node may be a voter: ", err)
 	t.nemesis.RecordFault(event)

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/faults/damage"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 )
 
@@ -184,12 +184,12 @@ func (p *processes) AwaitServing(ctx context.Context, node string) error {
 	case err == nil:
 		return nil
 	case !p.runs(node): // the other nodes may need its data, so their silence is no evidence either
-		err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, stall.ErrEnded)
-		return &stall.Error{Pending: p.t.Nodes, Err: err}
+		err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, faultspec.ErrEnded)
+		return &faultspec.StallError{Pending: p.t.Nodes, Err: err}
 	case ctx.Err() != nil:
-		return &stall.Error{Pending: p.t.Nodes, Err: fmt.Errorf("%s does not serve yet after its restart: %w", node, err)}
+		return &faultspec.StallError{Pending: p.t.Nodes, Err: fmt.Errorf("%s does not serve yet after its restart: %w", node, err)}
 	}
 	err = fmt.Errorf("%s does not serve, %s after its restart (%s): %w",
-		node, p.t.ReadyLimit, stall.ReadyLimitKey, err)
-	return &stall.Error{Err: err}
+		node, p.t.ReadyLimit, faultspec.ReadyLimitKey, err)
+	return &faultspec.StallError{Err: err}
 }

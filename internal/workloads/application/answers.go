@@ -10,14 +10,14 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
 // read is a request for a key. The key has no name if the request needs none.
 type read struct {
-	request *requests.Request
+	request *declared.Request
 	key     key
 }
 
@@ -127,7 +127,7 @@ func (c *Comparison) readAll(ctx context.Context) bool {
 			got, err := c.ask(ctx, r, c.cluster.Present()...)
 			if err != nil {
 				last = fmt.Errorf("%s has failed on %w", r, err)
-				return errors.Is(err, requests.ErrNotKept)
+				return errors.Is(err, declared.ErrNotKept)
 			}
 			c.recorded = append(c.recorded, got)
 			end = c.cluster.Now() + c.patience

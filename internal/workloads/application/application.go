@@ -23,15 +23,15 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 
 // Workload is the workload "application".
 type Workload struct {
-	requests []requests.Request // each follows those whose values it needs
+	requests []declared.Request // each follows those whose values it needs
 	keys     int
 }
 
@@ -39,12 +39,12 @@ type Workload struct {
 const maxKeys = 8
 
 // New returns the workload of some requests.
-func New(all []requests.Request, keys int) *Workload {
+func New(all []declared.Request, keys int) *Workload {
 	return &Workload{all, min(max(keys, 1), maxKeys)}
 }
 
 // Name is "application".
-func (*Workload) Name() string { return requests.Application }
+func (*Workload) Name() string { return declared.Application }
 
 // Fits rejects every client that does not perform the operations by their names.
 func (*Workload) Fits(any) error {
@@ -57,11 +57,11 @@ func (w *Workload) Perform(_ context.Context, client any, _ workloads.Op) (histo
 }
 
 // Requests returns the changes and the reads.
-func (w *Workload) Requests() []requests.Request { return w.requests }
+func (w *Workload) Requests() []declared.Request { return w.requests }
 
 // HasReads reports whether there are answers for a [Comparison].
 func (w *Workload) HasReads() bool {
-	return slices.ContainsFunc(w.requests, func(r requests.Request) bool { return r.IsRead })
+	return slices.ContainsFunc(w.requests, func(r declared.Request) bool { return r.IsRead })
 }
 
 // Checkers returns the checker of that comparison.
@@ -79,7 +79,7 @@ func keyName(number int) string { return fmt.Sprint("k", number+1) }
 
 // RequestOf returns the name of the request of an operation; "" if it has none.
 func RequestOf(op *histories.Operation) (name string) {
-	if parts, _ := op.Input.Ints(); len(parts) > 0 && (op.F == requests.Change || op.F == requests.Read) {
+	if parts, _ := op.Input.Ints(); len(parts) > 0 && (op.F == declared.Change || op.F == declared.Read) {
 		name, _ = histories.TextOf(parts[0])
 	}
 	return name
@@ -106,26 +106,26 @@ const readEvery = 5
 func (g *generator) Next(now workloads.Moment) workloads.Step {
 	dice := g.dice[now.Thread]
 	key := keyName(dice.IntN(g.keys))
-	possible := lists.Filter(g.requests, func(r requests.Request) bool {
+	possible := lists.Filter(g.requests, func(r declared.Request) bool {
 		return !slices.ContainsFunc(r.Needs, func(name string) bool { return !g.kept[keptValue{key, name}] })
 	})
 	reads := dice.IntN(readEvery) == 0
-	if wanted := lists.Filter(possible, func(r requests.Request) bool { return r.IsRead == reads }); len(wanted) > 0 {
+	if wanted := lists.Filter(possible, func(r declared.Request) bool { return r.IsRead == reads }); len(wanted) > 0 {
 		possible = wanted
 	}
 	r := possible[dice.IntN(len(possible))]
 	if r.IsRead {
-		return workloads.Perform(workloads.Op{F: requests.Read, Key: key, Value: histories.Ints(histories.Word(r.Name))})
+		return workloads.Perform(workloads.Op{F: declared.Read, Key: key, Value: histories.Ints(histories.Word(r.Name))})
 	}
 	g.last++
 	value := histories.Ints(histories.Word(r.Name), g.last)
-	return workloads.Perform(workloads.Op{F: requests.Change, Key: key, Value: value})
+	return workloads.Perform(workloads.Op{F: declared.Change, Key: key, Value: value})
 }
 
 // Completed notes the values that an operation has kept.
 func (g *generator) Completed(op histories.Operation) {
 	name := RequestOf(&op)
-	at := slices.IndexFunc(g.requests, func(r requests.Request) bool { return r.Name == name })
+	at := slices.IndexFunc(g.requests, func(r declared.Request) bool { return r.Name == name })
 	if at < 0 || !HasWorked(&op) {
 		return
 	}
@@ -136,5 +136,5 @@ func (g *generator) Completed(op histories.Operation) {
 
 // Final returns a read that shows whether a node has recovered.
 func (*generator) Final() []workloads.Op {
-	return []workloads.Op{{F: requests.Read, Key: keyscan.ReadyKey, Final: true}}
+	return []workloads.Op{{F: declared.Read, Key: keyscan.ReadyKey, Final: true}}
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
@@ -67,8 +67,8 @@ func (c *Comparison) ChangeAgain(ctx context.Context) {
 	}
 }
 
-func (c *Comparison) changes() []requests.Request {
-	return lists.Filter(c.requests, func(r requests.Request) bool { return !r.IsRead })
+func (c *Comparison) changes() []declared.Request {
+	return lists.Filter(c.requests, func(r declared.Request) bool { return !r.IsRead })
 }
 
 // newestKeys returns the keys that the last call of Change has added.
@@ -85,7 +85,7 @@ type sender struct {
 	lastError    error
 }
 
-func (s *sender) send(ctx context.Context, r requests.Request, k key) (succeeded bool) {
+func (s *sender) send(ctx context.Context, r declared.Request, k key) (succeeded bool) {
 	nodes := s.cluster.Present()
 	for range nodes {
 		if ctx.Err() != nil || s.cluster.Now() > s.lastSuccess+s.patience {
@@ -98,7 +98,7 @@ func (s *sender) send(ctx context.Context, r requests.Request, k key) (succeeded
 			s.lastSuccess = s.cluster.Now()
 			return true
 		}
-		if errors.Is(err, requests.ErrNotKept) {
+		if errors.Is(err, declared.ErrNotKept) {
 			// This request was never sent, so the answer to an earlier one says more.
 			s.lastError = cmp.Or(s.lastError, err)
 			return false

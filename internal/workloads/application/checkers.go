@@ -5,7 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
@@ -44,10 +44,10 @@ func (c answersChecker) Check(_ context.Context, run *checkers.Run) checkers.Res
 }
 
 // Doubts returns a doubt about an answer that has changed only once.
-func (c answersChecker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
+func (c answersChecker) Doubts(run *checkers.Run) (all []grounds.Doubt) {
 	for _, e := range evidence.Observations(run.History, c.Name(), evidence.AnswerChangedOnce) {
-		all = append(all, doubts.Doubt{
-			Rule: doubts.UnrepeatedChange, Checkers: []string{c.Name()}, From: e.Since, To: e.Time,
+		all = append(all, grounds.Doubt{
+			Rule: grounds.UnrepeatedChange, Checkers: []string{c.Name()}, From: e.Since, To: e.Time,
 			Reason: "it did not change again when the steps were repeated, so a late request or a timer may be the cause; " +
 				"if the field may change by itself, add it to `ignore` of its read",
 		})

@@ -5,7 +5,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
@@ -28,7 +28,7 @@ func (c *Comparison) leaveOutCleanup(found []difference) {
 		}
 	}
 	excuse := grounds.ByStatement("stated-cleanup")
-	if !slices.ContainsFunc(c.requests, func(r requests.Request) bool { return r.Retention.IsStated() }) {
+	if !slices.ContainsFunc(c.requests, func(r declared.Request) bool { return r.Retention.IsStated() }) {
 		if !slices.ContainsFunc(removals, func(d difference) bool { return c.keepsNewerData(d, found) }) {
 			return
 		}
@@ -46,8 +46,8 @@ func isRemoval(d difference) bool {
 		d.Kind == jsondiff.Length && isLess(d.B, d.A)
 }
 
-func (c *Comparison) isKeptForEver(read *requests.Request) bool {
-	return slices.ContainsFunc(c.requests, func(r requests.Request) bool {
+func (c *Comparison) isKeptForEver(read *declared.Request) bool {
+	return slices.ContainsFunc(c.requests, func(r declared.Request) bool {
 		return r.ShownBy == read.Name && !r.Retention.IsStated()
 	})
 }

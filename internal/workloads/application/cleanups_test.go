@@ -9,30 +9,30 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 func TestOnlyARemovalOfOldDataUnderANewLeaderMayBeACleanup(t *testing.T) {
 	keepsSome := with("list", func(s *service, _ string, i item) any { return make([]int, 3-min(1, s.restarts-i.restarts)) })
 	keepsNone := with("list", func(s *service, _ string, i item) any { return make([]int, 1-min(1, s.restarts-i.restarts)) })
 	gains := with("list", func(s *service, _ string, i item) any { return make([]int, 3+s.restarts-i.restarts) })
-	stated := requests.Request{Retention: requests.Retention{Count: 5}}
+	stated := declared.Request{Retention: declared.Retention{Count: 5}}
 	for name, test := range map[string]struct {
 		edit       edit
-		put        requests.Request
+		put        declared.Request
 		isElection bool
 		want       string
 	}{
-		"some data stays":          {keepsSome, requests.Request{}, true, "under a new leader, by guess"},
+		"some data stays":          {keepsSome, declared.Request{}, true, "under a new leader, by guess"},
 		"the file has retention":   {keepsNone, stated, true, "under a new leader, by statement"},
-		"nothing stays":            {keepsNone, requests.Request{}, true, "differs"},
+		"nothing stays":            {keepsNone, declared.Request{}, true, "differs"},
 		"the new leader has more":  {gains, stated, true, "differs"},
-		"the file promises it all": {keepsSome, requests.Request{ShownBy: "get"}, true, "differs"},
-		"the step is a restart":    {keepsSome, requests.Request{}, false, "differs"},
+		"the file promises it all": {keepsSome, declared.Request{ShownBy: "get"}, true, "differs"},
+		"the step is a restart":    {keepsSome, declared.Request{}, false, "differs"},
 	} {
 		s := &service{items: make(map[string]item), edit: test.edit}
 		test.put.Name = "put"
-		w := New([]requests.Request{test.put, {Name: "get", IsRead: true, UsesKey: true}}, 2)
+		w := New([]declared.Request{test.put, {Name: "get", IsRead: true, UsesKey: true}}, 2)
 		c := w.NewComparison(s, time.Second, rand.New(rand.NewPCG(1, 1)))
 		isWell := c.Repeat(t.Context(), func(ctx context.Context) bool {
 			if !c.Change(ctx) || !c.Record(ctx) {
@@ -57,11 +57,11 @@ type cache struct {
 }
 
 type cached struct {
-	answer requests.Answer
+	answer declared.Answer
 	until  time.Duration
 }
 
-func (c *cache) Send(ctx context.Context, node, name, key string, value int64) (requests.Answer, error) {
+func (c *cache) Send(ctx context.Context, node, name, key string, value int64) (declared.Answer, error) {
 	answer, err := c.service.Send(ctx, node, name, key, value)
 	if name != "get" || err != nil {
 		return answer, err
@@ -76,8 +76,8 @@ func TestACacheIsSetAsideOnlyIfItsEntriesExpire(t *testing.T) {
 	for lifetime, want := range map[time.Duration]bool{10 * time.Second: true, time.Hour: false} {
 		s := &cache{lifetime: lifetime, entries: make(map[string]cached)}
 		s.service = &service{items: make(map[string]item), edit: foundIf(func(*service, string, item) bool { return true })}
-		get := requests.Request{Name: "get", IsRead: true, UsesKey: true, Freshness: requests.MayBeStale}
-		c := New([]requests.Request{{Name: "put"}, get}, 2).NewComparison(s, time.Second, rand.New(rand.NewPCG(1, 1)))
+		get := declared.Request{Name: "get", IsRead: true, UsesKey: true, Freshness: declared.MayBeStale}
+		c := New([]declared.Request{{Name: "put"}, get}, 2).NewComparison(s, time.Second, rand.New(rand.NewPCG(1, 1)))
 		isWell := c.Repeat(t.Context(), func(ctx context.Context) bool {
 			if !c.Change(ctx) || !c.Record(ctx) {
 				return false

@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
@@ -22,8 +22,8 @@ import (
 type Cluster interface {
 	// Present returns the nodes that may be asked, beginning with the leader if that is known.
 	Present() []string
-	// Send is that of a [requests.Client] of a node, with a timeout.
-	Send(ctx context.Context, node, name, key string, value int64) (requests.Answer, error)
+	// Send is that of a [declared.Client] of a node, with a timeout.
+	Send(ctx context.Context, node, name, key string, value int64) (declared.Answer, error)
 	// HasLoadedSnapshot reports whether a node was seen to replace its state by a snapshot since a time.
 	HasLoadedSnapshot(node string, since time.Duration) bool
 	// Now returns the time of the history.
@@ -44,7 +44,7 @@ type Cluster interface {
 type Comparison struct {
 	cluster  Cluster
 	nodes    []string
-	requests []requests.Request
+	requests []declared.Request
 	patience time.Duration // for a node to answer, and to catch up
 	random   *rand.Rand
 
@@ -228,13 +228,13 @@ func (c *Comparison) watch(ctx context.Context, suspect difference, wait time.Du
 	if !c.Change(ctx) || !c.Record(ctx) {
 		return false
 	}
-	if freshness := suspect.recorded.request.Freshness; freshness != requests.Fresh {
+	if freshness := suspect.recorded.request.Freshness; freshness != declared.Fresh {
 		// A cache then repeats the answers from before these changes, until its entries expire.
 		c.ChangeAgain(ctx)
 		if !c.Record(ctx) {
 			return false
 		}
-		if freshness == requests.MayBeStale {
+		if freshness == declared.MayBeStale {
 			wait = max(wait, maxCacheTime)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -56,7 +56,7 @@ func (s *service) SetAside(excuse grounds.Excuse, subject, _ string) {
 	s.Record(histories.Event{Error: subject + ", by " + string(excuse.Ground())})
 }
 
-func (s *service) Send(_ context.Context, node, name, key string, value int64) (requests.Answer, error) {
+func (s *service) Send(_ context.Context, node, name, key string, value int64) (declared.Answer, error) {
 	s.now += time.Millisecond
 	i, exists := s.items[key]
 	answer := map[string]any{"value": i.value}
@@ -70,14 +70,14 @@ func (s *service) Send(_ context.Context, node, name, key string, value int64) (
 		delete(s.items, key)
 	case exists && s.edit(s, node, i, answer):
 		data, err := json.Marshal(answer)
-		return requests.Answer{Found: true, Data: data}, err
+		return declared.Answer{Found: true, Data: data}, err
 	case key == keyName(0):
-		return requests.Answer{}, errors.New("500 no such key")
+		return declared.Answer{}, errors.New("500 no such key")
 	}
-	return requests.Answer{}, nil
+	return declared.Answer{}, nil
 }
 
-var serviceRequests = []requests.Request{
+var serviceRequests = []declared.Request{
 	{Name: "put"}, {Name: "remove"}, {Name: "get", IsRead: true, UsesKey: true, Ignore: []string{"term"}},
 }
 
@@ -194,7 +194,7 @@ func TestARunWithoutAComparisonIsNotValid(t *testing.T) {
 }
 
 func TestARequestWaitsForTheValueThatItNeeds(t *testing.T) {
-	g := New([]requests.Request{{Name: "open", Keeps: []string{"id"}}, {Name: "close", Needs: []string{"id"}}}, 2).
+	g := New([]declared.Request{{Name: "open", Keeps: []string{"id"}}, {Name: "close", Needs: []string{"id"}}}, 2).
 		NewGenerator(1, 1)
 	closed := make(map[string]bool)
 	for range 100 {
@@ -223,12 +223,12 @@ func (o *overview) Present() []string {
 	return []string{"n1", "n2", "n3", "n1", "n2"}[o.elections%3:][:3]
 }
 
-func (o *overview) Send(_ context.Context, node, name, _ string, _ int64) (requests.Answer, error) {
+func (o *overview) Send(_ context.Context, node, name, _ string, _ int64) (declared.Answer, error) {
 	if name == "put" {
 		o.changes++
 	}
 	data, err := json.Marshal(map[string]any{"changes": o.changes, "field": o.field(o, node)})
-	return requests.Answer{Found: true, Data: data}, err
+	return declared.Answer{Found: true, Data: data}, err
 }
 
 func TestAFieldOfTheNodeIsLeftOutButDataThatDiffersOnEachNodeIsNot(t *testing.T) {
@@ -254,7 +254,7 @@ func TestAFieldOfTheNodeIsLeftOutButDataThatDiffersOnEachNodeIsNot(t *testing.T)
 		}, false},
 	} {
 		o := &overview{field: c.field}
-		w := New([]requests.Request{{Name: "put"}, {Name: "get", IsRead: true}}, 1)
+		w := New([]declared.Request{{Name: "put"}, {Name: "get", IsRead: true}}, 1)
 		comparison := w.NewComparison(o, time.Second, rand.New(rand.NewPCG(1, 1)))
 		isWell := comparison.Repeat(t.Context(), func(ctx context.Context) bool {
 			isSame := comparison.Change(ctx) && comparison.Record(ctx)

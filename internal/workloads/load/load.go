@@ -7,7 +7,7 @@
 package load
 
 import (
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/workloads/application"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
@@ -36,8 +36,8 @@ type Options struct {
 	Watch    ranges.WatchOptions
 	Queue    queue.Options
 	// Requests are the requests of an application.
-	Requests []requests.Request
-	Lock     requests.Lock
+	Requests []declared.Request
+	Lock     declared.Lock
 	// Placement is nil if the system has one Raft group.
 	Placement *Placement `json:"-"`
 }
@@ -74,11 +74,11 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	"kafka":            func(o Options) (workloads.Workload, error) { return kafka.New(o.limits()) },
 	"unique-ids":       func(Options) (workloads.Workload, error) { return example.Workload{}, nil },
 
-	requests.Application: func(o Options) (workloads.Workload, error) { return application.New(o.Requests, o.Keys), nil },
-	requests.Pairs: func(o Options) (workloads.Workload, error) {
+	declared.Application: func(o Options) (workloads.Workload, error) { return application.New(o.Requests, o.Keys), nil },
+	declared.Pairs: func(o Options) (workloads.Workload, error) {
 		return &pairs.Workload{Requests: o.Requests}, nil
 	},
-	requests.PlainLock: func(o Options) (workloads.Workload, error) { return plainlock.Workload{Lock: o.Lock}, nil },
+	declared.PlainLock: func(o Options) (workloads.Workload, error) { return plainlock.Workload{Lock: o.Lock}, nil },
 }
 
 func registers(name string) func(Options) (workloads.Workload, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/workloads/jsondiff"
 )
 
@@ -28,7 +28,7 @@ type sighting struct {
 }
 
 // find looks for a value in the answer to a read, outside of the fields that the read ignores.
-func find(read requests.Request, answer requests.Answer, value int64) sighting {
+func find(read declared.Request, answer declared.Answer, value int64) sighting {
 	return newIndex(read, answer).find(value)
 }
 
@@ -40,7 +40,7 @@ type index struct {
 	inFields func() numbers
 }
 
-func newIndex(read requests.Request, answer requests.Answer) index {
+func newIndex(read declared.Request, answer declared.Answer) index {
 	if !answer.Found {
 		return index{inFields: func() numbers { return nil }}
 	}
@@ -57,7 +57,7 @@ func newIndex(read requests.Request, answer requests.Answer) index {
 	}}
 }
 
-func numbersInFields(read requests.Request, answer requests.Answer) numbers {
+func numbersInFields(read declared.Request, answer declared.Answer) numbers {
 	found := make(numbers)
 	document, _ := jsondiff.Parse(answer.Data)
 	jsondiff.HasText(document, func(path jsondiff.Path, text string) bool {
@@ -112,7 +112,7 @@ var (
 )
 
 // quote returns the beginning of an answer for a message.
-func quote(answer requests.Answer) string {
+func quote(answer declared.Answer) string {
 	const longest = 120
 	return words.SafeLine(secrets.Hide(strings.TrimSpace(string(answer.Data))), longest)
 }
@@ -127,7 +127,7 @@ type Form struct {
 }
 
 // Add widens the form so that it fits an answer.
-func (f *Form) Add(answer requests.Answer) {
+func (f *Form) Add(answer declared.Answer) {
 	other := FormOf(answer)
 	if f.facts == nil {
 		*f = other
@@ -140,37 +140,37 @@ func (f *Form) Add(answer requests.Answer) {
 }
 
 // FormOf returns the form of a single answer.
-func FormOf(answer requests.Answer) Form {
+func FormOf(answer declared.Answer) Form {
 	f := outlineOf(answer)
 	f.hasErrorField = errorField.Match(answer.Data)
 	f.hasErrorWord = errorWord.Match(answer.Data)
 	return f
 }
 
-func outlineOf(answer requests.Answer) Form {
+func outlineOf(answer declared.Answer) Form {
 	f := Form{facts: map[string]bool{fmt.Sprint(answer.Status, answer.Found): true}, fields: make(map[string]bool)}
 	document, _ := jsondiff.Parse(answer.Data)
 	f.describe("", document, 0)
 	return f
 }
 
-func fitsAny(forms []Form, answer requests.Answer) bool {
+func fitsAny(forms []Form, answer declared.Answer) bool {
 	return slices.ContainsFunc(forms, func(f Form) bool { return f.Fits(answer) })
 }
 
 // reportsError reports whether an answer has a field for an error that none of the form's own answers had.
-func (f Form) reportsError(answer requests.Answer) bool {
+func (f Form) reportsError(answer declared.Answer) bool {
 	return !f.hasErrorField && errorField.Match(answer.Data)
 }
 
 // mentionsError reports whether an answer has a word for an error in place of what the form's own answers said. An
 // answer that says the same and only adds such a word is a success with a warning.
-func (f Form) mentionsError(answer requests.Answer) bool {
+func (f Form) mentionsError(answer declared.Answer) bool {
 	return !f.hasErrorWord && errorWord.Match(answer.Data) && !isSubset(f.facts, outlineOf(answer).facts)
 }
 
 // Fits reports whether an answer is like the answers that were added.
-func (f Form) Fits(answer requests.Answer) bool {
+func (f Form) Fits(answer declared.Answer) bool {
 	other := outlineOf(answer)
 	return isSubset(f.facts, other.facts) && isSubset(other.fields, f.fields)
 }

@@ -3,11 +3,11 @@ package pairs
 import (
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
-func ok(text string) requests.Answer {
-	return requests.Answer{Found: true, Status: 200, Data: []byte(text)}
+func ok(text string) declared.Answer {
+	return declared.Answer{Found: true, Status: 200, Data: []byte(text)}
 }
 
 func TestAValueIsShownAnywhereButNotInsideALongerNumber(t *testing.T) {
@@ -24,7 +24,7 @@ func TestAValueIsShownAnywhereButNotInsideALongerNumber(t *testing.T) {
 		`{"time":946681201000001}`:            false,
 		`{"seen":{"last":"user-1201000001"}}`: false,
 	} {
-		if got := find(requests.Request{Ignore: []string{"seen"}}, ok(text), FirstOfDiscovery.Value()).copies > 0; got != want {
+		if got := find(declared.Request{Ignore: []string{"seen"}}, ok(text), FirstOfDiscovery.Value()).copies > 0; got != want {
 			t.Errorf("%s: %t", text, got)
 		}
 	}
@@ -37,7 +37,7 @@ func TestAValueIsCountedInListsAndInSums(t *testing.T) {
 		`{"sum":3603000003}`:               {copies: 1, multiple: 3},
 		`{"sum":0}`:                        {},
 	} {
-		if got := find(requests.Request{}, ok(text), FirstOfDiscovery.Value()); got != want {
+		if got := find(declared.Request{}, ok(text), FirstOfDiscovery.Value()); got != want {
 			t.Errorf("%s: %+v", text, got)
 		}
 	}
@@ -98,9 +98,9 @@ func FuzzAnAnswerFitsItsOwnFormAndShowsAnAddedValue(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		var form Form
 		form.Add(ok(text))
-		find(requests.Request{}, ok(text), 17)
+		find(declared.Request{}, ok(text), 17)
 		replaceValue(text, 17, 18)
-		if !form.Fits(ok(text)) || find(requests.Request{}, ok(text+" 17"), 17).copies == 0 {
+		if !form.Fits(ok(text)) || find(declared.Request{}, ok(text+" 17"), 17).copies == 0 {
 			t.Error(text)
 		}
 	})

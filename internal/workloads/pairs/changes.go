@@ -7,7 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Outcome is what the answer to a change says about its effect.
@@ -56,7 +56,7 @@ func IsUnusual(err error) bool {
 }
 
 // Write sends the earlier requests and the change.
-func (p *Pair) Write(ctx context.Context, client requests.Client, n Number) error {
+func (p *Pair) Write(ctx context.Context, client declared.Client, n Number) error {
 	if err := p.Prepare(ctx, client, n); err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (p *Pair) Write(ctx context.Context, client requests.Client, n Number) erro
 }
 
 // Prepare sends the earlier requests.
-func (p *Pair) Prepare(ctx context.Context, client requests.Client, n Number) error {
+func (p *Pair) Prepare(ctx context.Context, client declared.Client, n Number) error {
 	for i, step := range p.Earlier {
 		sent, err := p.send(ctx, client, step, n, n.EarlierValue(i))
 		p.Ledger.addEarlier(sent)
@@ -76,7 +76,7 @@ func (p *Pair) Prepare(ctx context.Context, client requests.Client, n Number) er
 }
 
 // Complete sends the change for a prepared register. It returns nil only for an acknowledgement.
-func (p *Pair) Complete(ctx context.Context, client requests.Client, n Number) error {
+func (p *Pair) Complete(ctx context.Context, client declared.Client, n Number) error {
 	sent, err := p.send(ctx, client, p.Change, n, n.Value())
 	if sent.Outcome == Unusual {
 		// The answer may only name a new leader, for example. If so, the value is there.
@@ -90,7 +90,7 @@ func (p *Pair) Complete(ctx context.Context, client requests.Client, n Number) e
 }
 
 // send sends one request, and returns an error unless it was acknowledged.
-func (p *Pair) send(ctx context.Context, client requests.Client, step Step, n Number, value int64) (Send, error) {
+func (p *Pair) send(ctx context.Context, client declared.Client, step Step, n Number, value int64) (Send, error) {
 	sent := Send{Name: step.Name, Began: p.Ledger.now()}
 	answer, err := client.Send(ctx, step.Name, p.KeyOf(n), value)
 	sent.Ended = p.Ledger.now()
@@ -113,11 +113,11 @@ func (p *Pair) send(ctx context.Context, client requests.Client, step Step, n Nu
 }
 
 // isStated reports whether the system file says what an answer means for the value.
-func (p *Pair) isStated(answer requests.Answer) bool { return p.IsNamed() && !answer.IsAssumed }
+func (p *Pair) isStated(answer declared.Answer) bool { return p.IsNamed() && !answer.IsAssumed }
 
 // outcomeOf takes an answer for an acknowledgement only if it has its usual form, because some applications report
 // errors with the status 200. For a named pair, the file's own rules decide.
-func (p *Pair) outcomeOf(step Step, answer requests.Answer, err error) Outcome {
+func (p *Pair) outcomeOf(step Step, answer declared.Answer, err error) Outcome {
 	// A success that lacks a value for `keep` comes with an error.
 	isSuccess := err == nil || answer.Found
 	switch {
@@ -139,11 +139,11 @@ func (p *Pair) outcomeOf(step Step, answer requests.Answer, err error) Outcome {
 	return Unusual
 }
 
-func (p *Pair) outcomeOfError(step Step, answer requests.Answer, err error) Outcome {
+func (p *Pair) outcomeOfError(step Step, answer declared.Answer, err error) Outcome {
 	switch {
 	case histories.Outcome(err) != histories.Fail:
 		return Indeterminate
-	case errors.Is(err, requests.ErrNotKept) || errors.Is(err, histories.ErrNotSent) && answer.Status == 0:
+	case errors.Is(err, declared.ErrNotKept) || errors.Is(err, histories.ErrNotSent) && answer.Status == 0:
 		return NotSent
 	case p.isStated(answer):
 		return RejectedAsStated

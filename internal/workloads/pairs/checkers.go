@@ -6,8 +6,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
@@ -41,13 +41,13 @@ const (
 
 // Events returns the events about pairs that have one of some keys, or all of them.
 func Events(history []histories.Event, keys ...string) []*histories.Event {
-	return evidence.Observations(history, requests.Pairs, keys...)
+	return evidence.Observations(history, declared.Pairs, keys...)
 }
 
 // readBack is valid if the run had a pair, and has read its values back.
 type readBack struct{}
 
-func (readBack) Name() string { return requests.Pairs }
+func (readBack) Name() string { return declared.Pairs }
 
 func (readBack) Check(_ context.Context, run *checkers.Run) checkers.Result {
 	table := evidence.TableOf("The changes and the reads that show them", Events(run.History))
@@ -63,12 +63,12 @@ func (readBack) Check(_ context.Context, run *checkers.Run) checkers.Result {
 
 // Doubts returns a doubt about an outage if the application was full, because it then rejects new values however
 // healthy its quorum is.
-func (readBack) Doubts(run *checkers.Run) []doubts.Doubt {
+func (readBack) Doubts(run *checkers.Run) []grounds.Doubt {
 	if len(Events(run.History, Full)) == 0 {
 		return nil
 	}
-	return []doubts.Doubt{{
-		Rule: doubts.FullApplication, Checkers: []string{new(service.QuorumServes).Name()},
+	return []grounds.Doubt{{
+		Rule: grounds.FullApplication, Checkers: []string{new(service.QuorumServes).Name()},
 		Reason: "the application may only have been full; if so, give that answer a rule with `means: refused`",
 	}}
 }

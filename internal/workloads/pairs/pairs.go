@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Number identifies a register, and determines both its key and its value.
@@ -41,14 +41,14 @@ func NumberOf(key string) (Number, bool) {
 func (n Number) Key() string { return fmt.Sprint("k", int64(n)) }
 
 // Value returns the only value that the register ever gets.
-func (n Number) Value() int64 { return requests.PairValue(int64(n)) }
+func (n Number) Value() int64 { return declared.PairValue(int64(n)) }
 
 // EarlierValue returns the value for the request at a position before the change.
 func (n Number) EarlierValue(position int) int64 { return n.Value() + int64(position+1)*10_000_000 }
 
 // Step is a request, with the answers that it has got without faults.
 type Step struct {
-	requests.Request
+	declared.Request
 	// Form fits the acknowledgements.
 	Form Form
 	// OfFollowers has the forms of the answers with which other nodes have declined the request.
@@ -60,7 +60,7 @@ type Pair struct {
 	// Earlier are the requests that a new key needs before the change.
 	Earlier []Step
 	Change  Step
-	Read    requests.Request
+	Read    declared.Request
 	// SharedKey is set if the application accepts no new keys, but adds the values of this key to each other.
 	SharedKey string
 	// Absent has the forms of the answers to a read without the value.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // StaleRead is the excuse for a read that has lagged, if the system file does not promise that it is fresh. A leader
@@ -29,10 +29,10 @@ const (
 )
 
 // Look reads a register once.
-func (p *Pair) Look(ctx context.Context, client requests.Client, n Number) (Sight, error) {
+func (p *Pair) Look(ctx context.Context, client declared.Client, n Number) (Sight, error) {
 	answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(n), 0)
 	switch {
-	case errors.Is(err, requests.ErrNotKept) && n != p.Sample:
+	case errors.Is(err, declared.ErrNotKept) && n != p.Sample:
 		// The change was never answered, so nobody can ask for its value. The caller still wants to know if the node serves.
 		_, err := p.Look(ctx, client, p.Sample)
 		return Missing, err
@@ -72,7 +72,7 @@ func (p *Pair) HasOneAnswer() bool {
 // LookAtAll reads all registers of a pair with [Pair.HasOneAnswer] in one request, and returns a function that says
 // what the answer has seen of each. Asking for each would take a time that grows with the square of their number. The
 // function is nil unless the answer has the newest value, which proves that it is not only about the sample.
-func (p *Pair) LookAtAll(ctx context.Context, client requests.Client, newest Number) (func(Number) Sight, error) {
+func (p *Pair) LookAtAll(ctx context.Context, client declared.Client, newest Number) (func(Number) Sight, error) {
 	answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(p.Sample), 0)
 	if err != nil || p.Present.reportsError(answer) || p.Present.mentionsError(answer) {
 		return nil, err
@@ -97,11 +97,11 @@ func (p *Pair) LookAtAll(ctx context.Context, client requests.Client, newest Num
 	}, nil
 }
 
-func (p *Pair) isEcho(answer requests.Answer) bool { return p.Echo != nil && p.Echo.Fits(answer) }
+func (p *Pair) isEcho(answer declared.Answer) bool { return p.Echo != nil && p.Echo.Fits(answer) }
 
 // LearnPresence reads a register that was written without faults, and notes how the answer has its value. It returns
 // false if it has not.
-func (p *Pair) LearnPresence(ctx context.Context, client requests.Client, n Number) (bool, error) {
+func (p *Pair) LearnPresence(ctx context.Context, client declared.Client, n Number) (bool, error) {
 	answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(n), 0)
 	found := find(p.Read, answer, n.Value())
 	if err != nil || found.copies == 0 || p.isEcho(answer) {
@@ -114,8 +114,8 @@ func (p *Pair) LearnPresence(ctx context.Context, client requests.Client, n Numb
 
 // LearnEcho reads a register that nobody has written, with an ID that is made like that of the sample. That shows
 // whether the read merely repeats its ID. It does nothing if the read has no ID that contains the value.
-func (p *Pair) LearnEcho(ctx context.Context, client requests.Client, unwritten Number) error {
-	keeper, keeps := client.(requests.Keeper)
+func (p *Pair) LearnEcho(ctx context.Context, client declared.Client, unwritten Number) error {
+	keeper, keeps := client.(declared.Keeper)
 	if !keeps || len(p.Read.Needs) == 0 || p.SharedKey != "" {
 		return nil
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -102,9 +102,9 @@ type registers struct{ suspected, mayHaveExpired []*histories.Event }
 func (registers) Name() string { return new(linearizability.Checker).Name() }
 
 // Doubts returns a doubt about values that may have expired.
-func (r registers) Doubts(*checkers.Run) []doubts.Doubt {
-	return lists.Map(r.mayHaveExpired, func(e *histories.Event) doubts.Doubt {
-		return doubts.Doubt{Rule: doubts.PossibleExpiry, Checkers: []string{r.Name()}, Reason: e.Error}
+func (r registers) Doubts(*checkers.Run) []grounds.Doubt {
+	return lists.Map(r.mayHaveExpired, func(e *histories.Event) grounds.Doubt {
+		return grounds.Doubt{Rule: grounds.PossibleExpiry, Checkers: []string{r.Name()}, Reason: e.Error}
 	})
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
 	"github.com/capsize-raft/capsize/workloads/rolling"
@@ -20,7 +20,7 @@ import (
 // Workload is the workload "pairs" of one run. Its operations are the write and the read of a register, and the
 // operation "change", which sends the earlier requests ahead of a write. It is safe for concurrent use.
 type Workload struct {
-	Requests []requests.Request
+	Requests []declared.Request
 	// Pairs is set before the clients start.
 	Pairs []*Pair
 
@@ -30,20 +30,20 @@ type Workload struct {
 }
 
 // Name is "pairs".
-func (*Workload) Name() string { return requests.Pairs }
+func (*Workload) Name() string { return declared.Pairs }
 
 // WhatToAdd tells a user how to get a pair.
 const WhatToAdd = "add a read that shows the `.Value` that a change has stored under a new `.Key`"
 
 // MayExist reports whether some requests can have a pair, as far as that is known without sending them.
-func MayExist(all []requests.Request) bool {
-	return slices.ContainsFunc(all, func(r requests.Request) bool { return r.IsRead }) &&
-		slices.ContainsFunc(all, requests.Request.MayBeShown)
+func MayExist(all []declared.Request) bool {
+	return slices.ContainsFunc(all, func(r declared.Request) bool { return r.IsRead }) &&
+		slices.ContainsFunc(all, declared.Request.MayBeShown)
 }
 
 // Fits accepts the clients of a system file whose requests can have a pair.
 func (w *Workload) Fits(client any) error {
-	if _, sends := client.(requests.Client); !sends || !MayExist(w.Requests) {
+	if _, sends := client.(declared.Client); !sends || !MayExist(w.Requests) {
 		return errors.New("the workload pairs needs a change with .Value and a read in a system file")
 	}
 	return nil
@@ -84,9 +84,9 @@ func (w *Workload) Unused(p *Pair) Number {
 func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (histories.Reply, error) {
 	if len(w.Pairs) == 0 {
 		// The run cannot be valid, but it must not look as if the cluster did not serve.
-		return client.(workloads.ByName).PerformByName(ctx, requests.Application, op.F, keyscan.ReadyKey, histories.Nil)
+		return client.(workloads.ByName).PerformByName(ctx, declared.Application, op.F, keyscan.ReadyKey, histories.Nil)
 	}
-	sender := client.(requests.Client)
+	sender := client.(declared.Client)
 	n, isRegister := NumberOf(op.Key)
 	switch {
 	case !isRegister:
@@ -105,7 +105,7 @@ func (w *Workload) Perform(ctx context.Context, client any, op workloads.Op) (hi
 
 // read returns the value, nothing, or the word "unclear". isServing is true if the node has just shown a newer value,
 // so that an unclear answer is no error.
-func (w *Workload) read(ctx context.Context, c requests.Client, n Number, isServing bool) (histories.Reply, error) {
+func (w *Workload) read(ctx context.Context, c declared.Client, n Number, isServing bool) (histories.Reply, error) {
 	switch sight, err := w.Of(n).Look(ctx, c, n); {
 	case sight == Shown:
 		return histories.Reply{Value: histories.Int(n.Value())}, nil
@@ -115,7 +115,7 @@ func (w *Workload) read(ctx context.Context, c requests.Client, n Number, isServ
 	return histories.Reply{Value: histories.Int(histories.Word("unclear"))}, nil
 }
 
-func (w *Workload) write(ctx context.Context, client requests.Client, n Number) error {
+func (w *Workload) write(ctx context.Context, client declared.Client, n Number) error {
 	if _, isPrepared := w.prepared.Load(n); isPrepared {
 		return w.Of(n).Complete(ctx, client, n)
 	}
@@ -123,7 +123,7 @@ func (w *Workload) write(ctx context.Context, client requests.Client, n Number) 
 }
 
 // Probe shows whether a node serves changes or reads, with requests that remove no value. A refusal is service too.
-func (w *Workload) Probe(ctx context.Context, client requests.Client, op workloads.Op) error {
+func (w *Workload) Probe(ctx context.Context, client declared.Client, op workloads.Op) error {
 	if op.F == register.Read {
 		return w.probeReads(ctx, client)
 	}
@@ -141,7 +141,7 @@ func (w *Workload) Probe(ctx context.Context, client requests.Client, op workloa
 
 // probeReads succeeds if the node serves any of the reads. A follower may serve one and leave another to the leader,
 // and the checks expect a node that has served a read to do so again.
-func (w *Workload) probeReads(ctx context.Context, client requests.Client) (err error) {
+func (w *Workload) probeReads(ctx context.Context, client declared.Client) (err error) {
 	isTried := make(map[string]bool)
 	for _, p := range w.Pairs {
 		if isTried[p.Read.Name] {
@@ -185,7 +185,7 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	isAhead := float64(g.stored) > maxValuesPerSecond*(now.Now.Seconds()+1)
 	switch {
 	case len(g.workload.Pairs) == 0:
-		return workloads.Perform(workloads.Op{F: requests.Change, Key: keyscan.ReadyKey})
+		return workloads.Perform(workloads.Op{F: declared.Change, Key: keyscan.ReadyKey})
 	case len(g.recent) > 0 && (isAhead || dice.IntN(3) == 0):
 		return workloads.Perform(workloads.Op{F: register.Read, Key: g.recent[dice.IntN(len(g.recent))].Key()})
 	case dice.IntN(maxPrepared) < len(g.prepared):
@@ -206,7 +206,7 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 }
 
 // PrepareOp returns the operation that sends the earlier requests of a register.
-func PrepareOp(n Number) workloads.Op { return workloads.Op{F: requests.Change, Key: n.Key()} }
+func PrepareOp(n Number) workloads.Op { return workloads.Op{F: declared.Change, Key: n.Key()} }
 
 // WriteOp returns the operation that writes a register.
 func WriteOp(n Number) workloads.Op {
@@ -217,7 +217,7 @@ func WriteOp(n Number) workloads.Op {
 func (g *generator) Completed(op histories.Operation) {
 	switch n, isRegister := NumberOf(op.Key); {
 	case !isRegister || op.Type != histories.OK:
-	case op.F == requests.Change:
+	case op.F == declared.Change:
 		g.prepared = append(g.prepared, n)
 	case op.F == register.Write:
 		g.stored++

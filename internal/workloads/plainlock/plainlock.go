@@ -15,18 +15,18 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/fencing"
+	"github.com/capsize-raft/capsize/internal/checkers/exclusion"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/keyscan"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/rolling"
 )
 
 // Workload is the workload "plain-lock".
-type Workload struct{ requests.Lock }
+type Workload struct{ declared.Lock }
 
 // Name is "plain-lock".
-func (Workload) Name() string { return requests.PlainLock }
+func (Workload) Name() string { return declared.PlainLock }
 
 // Fits rejects every client that does not perform the operations by their names.
 func (Workload) Fits(any) error {
@@ -42,7 +42,7 @@ func (w Workload) Perform(_ context.Context, client any, _ workloads.Op) (histor
 func (w Workload) Checkers(checkers.Limits) []checkers.Checker {
 	all := []checkers.Checker{Holders{Lease: w.Lease}}
 	if w.Fencing {
-		all = append(all, &fencing.Checker{})
+		all = append(all, &exclusion.Fencing{})
 	}
 	return all
 }
@@ -61,7 +61,7 @@ func (w Workload) NewGenerator(seed uint64, threads int) workloads.Generator {
 }
 
 type generator struct {
-	requests.Lock
+	declared.Lock
 	dice    rolling.Dice
 	locks   []string         // in the order of holdTimes
 	holders []*owner         // that wait for their next operation
@@ -98,15 +98,15 @@ func (g *generator) Next(now workloads.Moment) workloads.Step {
 	slot := dice.IntN(len(g.locks))
 	g.owners++
 	held := time.Duration(dice.Int64N(int64(holdTimes[slot]) + 1))
-	return g.perform(requests.Acquire, &owner{number: g.owners, lock: g.locks[slot], releases: now.Now + held}, now.Now)
+	return g.perform(declared.Acquire, &owner{number: g.owners, lock: g.locks[slot], releases: now.Now + held}, now.Now)
 }
 
 func (g *generator) dueOperation(o *owner, now time.Duration) string {
 	switch {
 	case now >= o.releases:
-		return requests.Release
+		return declared.Release
 	case g.Renews && now >= o.asked+g.Lease/3:
-		return requests.Renew
+		return declared.Renew
 	}
 	return ""
 }
@@ -125,11 +125,11 @@ func (g *generator) Completed(op histories.Operation) {
 	o := g.pending[number]
 	delete(g.pending, number)
 	switch {
-	case o == nil, op.F == requests.Release && (op.Type == histories.OK || op.Refused):
+	case o == nil, op.F == declared.Release && (op.Type == histories.OK || op.Refused):
 	case op.Type == histories.OK:
 		g.holders = append(g.holders, o)
-	case op.F == requests.Acquire && (op.Type == histories.Fail || g.isHeld(o.lock)):
-	case op.F == requests.Renew: // its lease ends
+	case op.F == declared.Acquire && (op.Type == histories.Fail || g.isHeld(o.lock)):
+	case op.F == declared.Renew: // its lease ends
 	default:
 		if slot := slices.Index(g.locks, o.lock); slot >= 0 {
 			g.locks[slot] = g.newLock()
@@ -143,5 +143,5 @@ func (g *generator) isHeld(lock string) bool {
 
 // Final shows whether a node has recovered.
 func (*generator) Final() []workloads.Op {
-	return []workloads.Op{{F: requests.Probe, Key: keyscan.ReadyKey, Final: true}}
+	return []workloads.Op{{F: declared.Probe, Key: keyscan.ReadyKey, Final: true}}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/workloads"
 )
 
@@ -98,11 +98,11 @@ func serve(w Workload, bug string) (h history) {
 		op, _ := g.Next(workloads.Moment{Now: now}).Op()
 		outcome := histories.OK
 		switch {
-		case op.F == requests.Release:
+		case op.F == declared.Release:
 			delete(expires, op.Key)
-		case op.F == requests.Acquire && now < expires[op.Key]:
+		case op.F == declared.Acquire && now < expires[op.Key]:
 			outcome = histories.Fail
-		case op.F == requests.Acquire || bug != "ignores renewals":
+		case op.F == declared.Acquire || bug != "ignores renewals":
 			expires[op.Key] = now + cmp.Or(w.Lease, time.Hour)
 		}
 		if i%50 == 0 {
@@ -114,7 +114,7 @@ func serve(w Workload, bug string) (h history) {
 }
 
 func TestTheWorkloadHoldsLocksLongEnoughToSeeThemLost(t *testing.T) {
-	renewed := Workload{requests.Lock{Lease: time.Second, Renews: true}}
+	renewed := Workload{declared.Lock{Lease: time.Second, Renews: true}}
 	for _, c := range []struct {
 		workload Workload
 		bug      string

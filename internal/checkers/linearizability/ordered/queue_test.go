@@ -10,8 +10,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/search"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
 )
 
 // queueLegal is Porcupine's answer.
@@ -118,7 +118,7 @@ func drawQueue(r *rand.Rand) []QueueOp {
 }
 
 func TestQueuesAreDecidedAsPorcupineDoes(t *testing.T) {
-	count := soak.Count(t, 20_000)
+	count := checktest.SoakCount(t, 20_000)
 	outcomes := make(map[Outcome]int)
 	for seed := range uint64(count) {
 		ops := drawQueue(rand.New(rand.NewPCG(seed, 31)))

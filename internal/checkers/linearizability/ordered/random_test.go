@@ -10,7 +10,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // object is a kind of history: how to draw one, decide it, and decide it otherwise.
@@ -66,7 +66,7 @@ func crossCheck[Op any](t *testing.T, o object[Op], count int) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, uint64(len(o.name))))
 	legal, illegal := 0, map[Reason]int{}
-	for i := range soak.Count(t, count) {
+	for i := range checktest.SoakCount(t, count) {
 		ops := o.draw(r, 1+r.IntN(9))
 		got, want := o.check(ops), o.porcupine(ops)
 		if got.Outcome == Undecided {
@@ -95,7 +95,7 @@ func crossCheck[Op any](t *testing.T, o object[Op], count int) {
 		}
 	}
 	t.Logf("%d legal, %v", legal, illegal)
-	if n := soak.Count(t, count); legal < n/6 || legal > n*9/10 || len(illegal) < 4 {
+	if n := checktest.SoakCount(t, count); legal < n/6 || legal > n*9/10 || len(illegal) < 4 {
 		t.Errorf("%d of %d are legal, reasons %v: the histories are too much alike", legal, n, illegal)
 	}
 }

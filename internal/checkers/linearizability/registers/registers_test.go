@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 func show(ops []Op) string {
@@ -87,7 +87,7 @@ func judgeCore(ops []Op, verdict Verdict) error {
 
 func TestEachVerdictOnRandomHistoriesAgreesWithPorcupine(t *testing.T) {
 	outcomes, reasons, longest := map[Outcome]int{}, map[Reason]int{}, 0
-	n := soak.Count(t, 100_000)
+	n := checktest.SoakCount(t, 100_000)
 	for seed := range n {
 		ops := randomHistory(seeded(uint64(seed)), 11)
 		verdict := Check(ops)
@@ -115,7 +115,7 @@ func TestEachVerdictOnRandomHistoriesAgreesWithPorcupine(t *testing.T) {
 }
 
 func TestEachVerdictOnTheSmallestHistoriesAgreesWithAllOrders(t *testing.T) {
-	for seed := range soak.Count(t, 50_000) {
+	for seed := range checktest.SoakCount(t, 50_000) {
 		ops := randomHistory(seeded(uint64(seed)+1<<40), 6)
 		legal := bruteAccepts(ops)
 		if accepted := porcupineAccepts(ops); accepted != legal {
@@ -130,7 +130,7 @@ func TestEachVerdictOnTheSmallestHistoriesAgreesWithAllOrders(t *testing.T) {
 // The argument of findUnreplaced must hold for any refused swap, not only for those that are
 // stuck.
 func TestRefusedSwapsOfALegalHistoryAreNoViolation(t *testing.T) {
-	n, looked, held := soak.Count(t, 100_000), 0, 0
+	n, looked, held := checktest.SoakCount(t, 100_000), 0, 0
 	for seed := range n {
 		ops := randomHistory(seeded(uint64(seed)+1<<45), 10)
 		h, verdict := analyse(ops)

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // transform applies a function to each time and value of a history.
@@ -30,7 +30,7 @@ func transform(ops []Op, time, value func(int64) int64) []Op {
 func same(x int64) int64 { return x }
 
 func TestAVerdictIsOfTheHistoryAndNotOfItsNumbers(t *testing.T) {
-	for seed := range soak.Count(t, 20_000) {
+	for seed := range checktest.SoakCount(t, 20_000) {
 		r := seeded(uint64(seed) + 1<<43)
 		ops := randomHistory(r, 12)
 		names := map[int64]int64{Nothing: Nothing}
@@ -101,7 +101,7 @@ func repeat(r *rand.Rand, ops []Op) []Op {
 }
 
 func TestAViolationInTheUnambiguousPartIsOne(t *testing.T) {
-	n, violations, missed := soak.Count(t, 40_000), 0, 0
+	n, violations, missed := checktest.SoakCount(t, 40_000), 0, 0
 	for seed := range n {
 		r := seeded(uint64(seed) + 1<<44)
 		ops := repeat(r, randomHistory(r, 11))

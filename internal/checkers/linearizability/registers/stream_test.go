@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // A feeding plays a history to a stream, event by event, and knows at each what a batch
@@ -121,7 +121,7 @@ func (f *feeding) begin(p planned, i int, time int64) {
 }
 
 func TestAStreamStopsAtTheSmallestIllegalPrefix(t *testing.T) {
-	n := soak.Count(t, 30_000)
+	n := checktest.SoakCount(t, 30_000)
 	prefixes, alarms, reasons, open := 0, 0, map[Reason]int{}, 0
 	for seed := range n {
 		r := seeded(uint64(seed) + 1<<41)

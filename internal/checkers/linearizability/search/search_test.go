@@ -14,8 +14,8 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/registers"
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
 )
 
 // call is an operation of the models below.
@@ -227,7 +227,7 @@ func TestTheSearchAnswersAsPorcupineAndAsTryingEverything(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(1, uint64(len(o.name))))
 			legal := 0
-			for i := range soak.Count(t, 4000) {
+			for i := range checktest.SoakCount(t, 4000) {
 				h := history(r, o, 2+r.IntN(9))
 				got := Check(context.Background(), o.known(i), h, Limits{})
 				want := Illegal
@@ -247,7 +247,7 @@ func TestTheSearchAnswersAsPorcupineAndAsTryingEverything(t *testing.T) {
 					}
 				}
 			}
-			if n := soak.Count(t, 4000); legal < n/4 || legal > n*9/10 {
+			if n := checktest.SoakCount(t, 4000); legal < n/4 || legal > n*9/10 {
 				t.Errorf("%d of %d are linearizable: the histories are too much alike", legal, n)
 			}
 		})
@@ -333,7 +333,7 @@ func forPorcupine(ops []registers.Op) []porcupine.Operation {
 
 func TestTheRegisterSearchAnswersAsPorcupine(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
-	legal, n := 0, soak.Count(t, 60_000)
+	legal, n := 0, checktest.SoakCount(t, 60_000)
 	for i := range n {
 		ops := drawRegister(r, 1+r.IntN(9))
 		h := forPorcupine(ops)

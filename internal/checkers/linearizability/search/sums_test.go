@@ -8,7 +8,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
-	"github.com/capsize-raft/capsize/internal/checkers/soak"
+	"github.com/capsize-raft/capsize/internal/checkers/checktest"
 )
 
 // plainSums is the model of sums: its state is the text of the numbers, or "unknown".
@@ -113,7 +113,7 @@ func drawSums(r *rand.Rand, object Sums, size, count int) (ops []SumOp) {
 func TestSumsAreDecidedAsPorcupineDoes(t *testing.T) {
 	t.Parallel()
 	legal, illegal, open := 0, 0, 0
-	for seed := range soak.Count(t, 5_000) {
+	for seed := range checktest.SoakCount(t, 5_000) {
 		r := rand.New(rand.NewPCG(uint64(seed), 3))
 		size := 1 + r.IntN(3)
 		object := Sums{Floor: r.IntN(2) == 0}

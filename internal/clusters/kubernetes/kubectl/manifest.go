@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/owner"
+	"github.com/capsize-raft/capsize/internal/clusters/remains"
 )
 
 // Object is a manifest or a part of one. It is encoded as JSON or YAML, so text in it stays text.
@@ -28,7 +28,7 @@ func Selector(run string) string { return LabelOurs + "=true," + LabelRun + "=" 
 
 // Metadata returns the metadata of an object that checker clean removes after this process has ended.
 func Metadata(name, run string) Object {
-	return Object{"name": name, "labels": Labels(run), "annotations": Object{AnnotationChecker: owner.Self()}}
+	return Object{"name": name, "labels": Labels(run), "annotations": Object{AnnotationChecker: remains.Owner()}}
 }
 
 // Template returns the template of a Job's pods, and adds to its labels. It turns off the sidecars of Istio and

@@ -3,7 +3,7 @@ package conventions
 import (
 	"context"
 
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -13,11 +13,11 @@ import (
 type request func(ctx context.Context, client systems.KV, key string, value int64)
 
 // requestsOf returns the requests of a system. The changes are in an order in which they can succeed for a new key.
-func requestsOf(m marks.Marks, own []requests.Request) (changes, reads []request) {
+func requestsOf(m marks.Marks, own []declared.Request) (changes, reads []request) {
 	if m.InRegisters() {
 		changes = append(changes, swap, remove)
 	}
-	if m.Workload() != requests.Application {
+	if m.Workload() != declared.Application {
 		changes = append(changes, func(ctx context.Context, client systems.KV, key string, value int64) {
 			_, _ = m.Write(ctx, client, m.Key(key), value)
 		})
@@ -27,7 +27,7 @@ func requestsOf(m marks.Marks, own []requests.Request) (changes, reads []request
 	}
 	for _, r := range own {
 		send := func(ctx context.Context, client systems.KV, key string, value int64) {
-			_, _ = client.(requests.Client).Send(ctx, r.Name, key, value)
+			_, _ = client.(declared.Client).Send(ctx, r.Name, key, value)
 		}
 		if r.IsRead {
 			reads = append(reads, send)

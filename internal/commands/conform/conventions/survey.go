@@ -13,7 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
@@ -31,7 +31,7 @@ const (
 
 // Survey sends each request to each node, and compares their answers. It needs no status, because every node is the
 // first to be asked in some round. A second survey after a failover shows the fields that name the leader or the term.
-func (l *Learner) Survey(ctx context.Context, system systems.System, c clusters.Cluster, own []requests.Request) {
+func (l *Learner) Survey(ctx context.Context, system systems.System, c clusters.Cluster, own []declared.Request) {
 	ctx, cancel := context.WithTimeout(ctx, surveyLimit)
 	defer cancel()
 	l.surveys++

@@ -17,10 +17,10 @@ import (
 	"github.com/compose-spec/compose-go/v2/tree"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"github.com/capsize-raft/capsize/internal/base/gaps"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
+	"github.com/capsize-raft/capsize/internal/base/mistakes"
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/base/usertext"
 )
@@ -236,7 +236,7 @@ func (v *variables) environmentOf(service types.ServiceConfig) (map[string]strin
 			return nil, err
 		}
 		if !found && bool(file.Required) {
-			env["MISSING"] = gaps.Mark("the variables of the env_file, which does not exist, instead of this one")
+			env["MISSING"] = mistakes.GapMark("the variables of the env_file, which does not exist, instead of this one")
 			v.note("The env_file %s does not exist.", name)
 		}
 		if file.Format != "" {
@@ -263,7 +263,7 @@ func (v *variables) finish(text string) string {
 		text = strings.ReplaceAll(text, value, placeholder("secret", v.secretNames[value]))
 	}
 	text = secretPlaceholder.ReplaceAllString(text, "secret(env:$1)")
-	return unsetPlaceholder.ReplaceAllString(text, gaps.Mark("the value of the variable $1"))
+	return unsetPlaceholder.ReplaceAllString(text, mistakes.GapMark("the value of the variable $1"))
 }
 
 var reference = lazy.Compile(`secret\(\w+:[^()\n]*\)`)
@@ -271,5 +271,5 @@ var reference = lazy.Compile(`secret\(\w+:[^()\n]*\)`)
 // withoutReferences replaces by a gap each part of a text that a system file would take for a reference to a secret.
 // A run would otherwise pass a variable or a file of the user to a program that was never meant to get it.
 func withoutReferences(text string) string {
-	return reference.ReplaceAllString(text, gaps.Mark("text that looked like a reference to a secret"))
+	return reference.ReplaceAllString(text, mistakes.GapMark("text that looked like a reference to a secret"))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
@@ -100,7 +99,7 @@ func (f *openFile) Setattr(ctx context.Context, in *fuse.SetAttrIn, out *fuse.At
 }
 
 func (f *openFile) truncate(ctx context.Context, to int64) syscall.Errno {
-	if v := f.n.l.rules.meet(ctx, diskrules.Operation{On: faultspec.OnWrite, File: f.n.below()}); v.Errno != 0 {
+	if v := f.n.l.rules.meet(ctx, faultspec.DiskOperation{On: faultspec.OnWrite, File: f.n.below()}); v.Errno != 0 {
 		return v.Errno
 	}
 	return errno(f.n.l.log.resize(f.fd, to, func() error { return unix.Ftruncate(f.fd, to) }))
@@ -113,7 +112,7 @@ func (f *openFile) Writev(ctx context.Context, data [][]byte, off int64) (uint32
 
 func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, syscall.Errno) {
 	l := f.n.l
-	o := diskrules.Operation{On: faultspec.OnWrite, File: f.n.below(), Offset: off, Size: int64(len(data)), Data: true}
+	o := faultspec.DiskOperation{On: faultspec.OnWrite, File: f.n.below(), Offset: off, Size: int64(len(data)), Data: true}
 	v := l.rules.meet(ctx, o)
 	if v.Errno != 0 {
 		return 0, v.Errno
@@ -144,7 +143,7 @@ func (f *openFile) Write(ctx context.Context, data []byte, off int64) (uint32, s
 }
 
 func (f *openFile) Read(ctx context.Context, buffer []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	o := diskrules.Operation{On: faultspec.OnRead, File: f.n.below(), Offset: off, Data: true}
+	o := faultspec.DiskOperation{On: faultspec.OnRead, File: f.n.below(), Offset: off, Data: true}
 	if !f.n.l.rules.healthy.Load() {
 		_, size, err := inodeOf(f.fd)
 		if err != nil {
@@ -176,7 +175,7 @@ func (f *openFile) Read(ctx context.Context, buffer []byte, off int64) (fuse.Rea
 // file longer a change of its size, and the rest changes nothing that could be lost.
 func (f *openFile) Allocate(ctx context.Context, off, size uint64, mode uint32) syscall.Errno {
 	l := f.n.l
-	write := diskrules.Operation{On: faultspec.OnWrite, File: f.n.below(), Size: int64(size)}
+	write := faultspec.DiskOperation{On: faultspec.OnWrite, File: f.n.below(), Size: int64(size)}
 	if v := l.rules.meet(ctx, write); v.Errno != 0 {
 		return v.Errno
 	}

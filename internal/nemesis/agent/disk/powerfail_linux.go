@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 )
@@ -159,7 +158,7 @@ func (p *powerFailure) split(c *change, pages map[int64]bool) (gone, durable []*
 
 // tear chooses how far a write has come: not at all, or up to a sector in it.
 func (p *powerFailure) tear(c *change) int64 {
-	sectors := diskrules.SectorsIn(c.off, c.n)
+	sectors := faultspec.SectorsIn(c.off, c.n)
 	if n := p.random.Int64N(sectors + 1); n > 0 {
 		return (c.off/sectorSize + n) * sectorSize
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/limits"
 )
@@ -30,7 +29,7 @@ type rules struct {
 	mu      sync.Mutex
 	seed    uint64
 	random  *rand.Rand
-	active  diskrules.Set
+	active  faultspec.RuleSet
 	changed chan struct{} // closed when the setting is replaced
 	trip    *Trip
 	tripped bool
@@ -72,7 +71,7 @@ func (r *rules) replace(s Setting) {
 // concerns reports whether an operation is one of the program whose disk fails. Writes of the kernel
 // itself, which have no caller, save pages that a program has mapped and changed: they are taken for
 // its.
-func (r *rules) concerns(ctx context.Context, o diskrules.Operation) bool {
+func (r *rules) concerns(ctx context.Context, o faultspec.DiskOperation) bool {
 	program := int(r.program.Load())
 	caller, known := fuse.FromContext(ctx)
 	switch {
@@ -87,31 +86,31 @@ func (r *rules) concerns(ctx context.Context, o diskrules.Operation) bool {
 
 // meet decides once what happens to an operation, and waits as long as that takes. It returns EINTR if the caller is
 // being killed.
-func (r *rules) meet(ctx context.Context, o diskrules.Operation) diskrules.Verdict {
+func (r *rules) meet(ctx context.Context, o faultspec.DiskOperation) faultspec.DiskVerdict {
 	if r.healthy.Load() || !r.concerns(ctx, o) {
-		return diskrules.Verdict{}
+		return faultspec.DiskVerdict{}
 	}
 	for r.trips(o) {
 		if !r.wait(ctx, nil, func() bool { return r.tripped }) {
-			return diskrules.Verdict{Errno: syscall.EINTR}
+			return faultspec.DiskVerdict{Errno: syscall.EINTR}
 		}
 	}
 	v := r.judge(o)
 	if len(v.Stalls) > 0 && !r.wait(ctx, nil, func() bool { return r.active.HasAny(v.Stalls) }) {
-		return diskrules.Verdict{Errno: syscall.EINTR}
+		return faultspec.DiskVerdict{Errno: syscall.EINTR}
 	}
 	if v.Delay > 0 {
 		timer := time.NewTimer(v.Delay)
 		defer timer.Stop()
 		if !r.wait(ctx, timer.C, func() bool { return r.active.HasAny(v.Slows) }) {
-			return diskrules.Verdict{Errno: syscall.EINTR}
+			return faultspec.DiskVerdict{Errno: syscall.EINTR}
 		}
 	}
 	return v
 }
 
 // trips reports whether the disk stops an operation.
-func (r *rules) trips(o diskrules.Operation) bool {
+func (r *rules) trips(o faultspec.DiskOperation) bool {
 	r.mu.Lock()
 	if r.trip == nil || o.On == faultspec.OnRead {
 		r.mu.Unlock()
@@ -192,14 +191,14 @@ func killPending(status []byte) bool {
 	return false
 }
 
-func (r *rules) judge(o diskrules.Operation) diskrules.Verdict {
+func (r *rules) judge(o faultspec.DiskOperation) faultspec.DiskVerdict {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.active.Judge(o, time.Now(), r.random)
 }
 
 // missed takes back that a rule has spoilt data: the operation failed for another reason.
-func (r *rules) missed(v diskrules.Verdict) {
+func (r *rules) missed(v faultspec.DiskVerdict) {
 	if v.Corrupter == nil {
 		return
 	}

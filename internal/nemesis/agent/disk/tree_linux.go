@@ -12,7 +12,6 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
 
-	"github.com/capsize-raft/capsize/internal/faults/diskrules"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/faults/journal"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/syncs"
@@ -83,7 +82,7 @@ func (n *node) change(ctx context.Context, name string) syscall.Errno {
 	if n.hides(name) {
 		return unix.EPERM
 	}
-	return n.l.rules.meet(ctx, diskrules.Operation{On: faultspec.OnCreate, File: filepath.Join(n.below(), name)}).Errno
+	return n.l.rules.meet(ctx, faultspec.DiskOperation{On: faultspec.OnCreate, File: filepath.Join(n.below(), name)}).Errno
 }
 
 // make makes an entry, which belongs to the caller.
@@ -272,7 +271,7 @@ func (n *node) fsync(ctx context.Context, fd int, call journal.Call) syscall.Err
 	if err != nil {
 		return errno(err)
 	}
-	if v := l.rules.meet(ctx, diskrules.Operation{On: faultspec.OnFsync, File: n.below()}); v.Errno != 0 {
+	if v := l.rules.meet(ctx, faultspec.DiskOperation{On: faultspec.OnFsync, File: n.below()}); v.Errno != 0 {
 		if v.Lose {
 			l.log.lose(point.mark, point.File)
 		}

@@ -17,7 +17,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/nemesis/membership"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
@@ -168,7 +168,7 @@ func (e *emergency) startGeneration(ctx context.Context) error {
 	err = e.Requests.DemandWrite(ctx, started, max(e.ReadyLimit, e.DemandLimit()))
 	if !e.Demands.Record(serves, probe.Subject{Node: e.source, Since: since}, err) {
 		err = fmt.Errorf("the cluster does not serve: %w", err)
-		return &stall.Error{Pending: schedule.Without(e.Nodes, started), Err: err}
+		return &faultspec.StallError{Pending: schedule.Without(e.Nodes, started), Err: err}
 	}
 	e.Demands.Record(kept, probe.Subject{Node: e.source, Since: since}, e.demandMark(ctx, started))
 	return nil
@@ -267,9 +267,9 @@ func (b rebuild) complete(ctx context.Context, source string) (proof []string, e
 
 // withPending adds nodes that have not joined to an error of the system, so that their silence is no evidence.
 func withPending(err error, nodes []string) error {
-	pending, stalled := stall.Is(err)
+	pending, stalled := faultspec.IsStall(err)
 	if !stalled {
 		return err
 	}
-	return &stall.Error{Pending: slices.Concat(pending, nodes), Err: err}
+	return &faultspec.StallError{Pending: slices.Concat(pending, nodes), Err: err}
 }

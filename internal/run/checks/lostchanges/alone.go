@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 	"github.com/capsize-raft/capsize/internal/run/probe"
@@ -34,7 +34,7 @@ func (c *Check) AtLoneLeader(ctx context.Context) {
 }
 
 // switchToPairs finds the pairs at the end of the workload "application", whose changes overwrite each other.
-func (c *Check) switchToPairs(ctx context.Context, all []requests.Request) {
+func (c *Check) switchToPairs(ctx context.Context, all []declared.Request) {
 	if !pairs.MayExist(all) {
 		c.record(pairs.Caveat, "%s", noPair)
 		return
@@ -114,7 +114,7 @@ func (c *Check) acknowledgedAlone(ctx context.Context, s *disturb.Session) *pair
 	leader := c.leader(ctx, s)
 	trials := lists.Map(c.open, func(p *pair) *trial {
 		t := &trial{client: c.newClient(), pair: p.Pair, n: c.workload.Unused(p.Pair)}
-		t.err = t.ask(ctx, leader, func(ctx context.Context, client requests.Client) error {
+		t.err = t.ask(ctx, leader, func(ctx context.Context, client declared.Client) error {
 			return p.Prepare(ctx, client, t.n)
 		})
 		return t
@@ -127,7 +127,7 @@ func (c *Check) acknowledgedAlone(ctx context.Context, s *disturb.Session) *pair
 		ctx, cancel := context.WithTimeout(ctx, aloneTime)
 		defer cancel()
 		if t.err == nil {
-			t.err = t.ask(ctx, leader, func(ctx context.Context, client requests.Client) error {
+			t.err = t.ask(ctx, leader, func(ctx context.Context, client declared.Client) error {
 				return t.pair.Complete(ctx, client, t.n)
 			})
 		}

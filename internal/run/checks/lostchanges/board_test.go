@@ -10,7 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 	"github.com/capsize-raft/capsize/internal/run/simulated"
@@ -23,8 +23,8 @@ type board struct {
 	*probetest.Cluster
 	traits     []func(*board)
 	isControl  bool
-	post, list requests.Request
-	others     []requests.Request
+	post, list declared.Request
+	others     []declared.Request
 	// hook may answer a request in place of the board.
 	hook func(*call) bool
 	// hides reports whether a read leaves out the entry at a position.
@@ -50,13 +50,13 @@ type call struct {
 	now             time.Duration
 	isInFault       bool
 
-	answer requests.Answer
+	answer declared.Answer
 	err    error
 }
 
 // say sets the answer, and returns true for the convenience of hooks.
 func (c *call) say(status int, text string, err error) bool {
-	c.answer = requests.Answer{Status: status, Found: status < 300, Data: []byte(text), IsAssumed: true}
+	c.answer = declared.Answer{Status: status, Found: status < 300, Data: []byte(text), IsAssumed: true}
 	c.err = err
 	return true
 }
@@ -87,7 +87,7 @@ type boardClient struct {
 	node string
 }
 
-func (k boardClient) Send(ctx context.Context, name, key string, value int64) (requests.Answer, error) {
+func (k boardClient) Send(ctx context.Context, name, key string, value int64) (declared.Answer, error) {
 	_, err := k.Get(ctx, key)
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -124,15 +124,15 @@ var boards sync.Map
 
 func install(c *probetest.Cluster, traits []func(*board), isControl bool) {
 	b := &board{
-		Cluster: c, traits: traits, isControl: isControl, others: []requests.Request{{Name: "clear"}},
-		post: requests.Request{Name: "post", UsesValue: true}, list: requests.Request{Name: "list", IsRead: true},
+		Cluster: c, traits: traits, isControl: isControl, others: []declared.Request{{Name: "clear"}},
+		post: declared.Request{Name: "post", UsesValue: true}, list: declared.Request{Name: "list", IsRead: true},
 		kept: make(map[string]string),
 	}
 	for _, trait := range traits {
 		trait(b)
 	}
 	c.Env.Adapter = simulated.Adapter(func(node string) systems.KV { return boardClient{c.Client(node), b, node} })
-	c.Env.Marks = marks.In(requests.Application, systems.Queues{})
+	c.Env.Marks = marks.In(declared.Application, systems.Queues{})
 	c.Env.Workload = &pairs.Workload{Requests: append(b.others, b.post, b.list)}
 	boards.Store(c, b)
 }
@@ -176,7 +176,7 @@ func keepingLatest(count int) func(*board) {
 	return hiding(func(_ *call, _ entry, newer int) bool { return newer >= count })
 }
 
-func retaining(r requests.Retention) func(*board) { return func(b *board) { b.post.Retention = r } }
+func retaining(r declared.Retention) func(*board) { return func(b *board) { b.post.Retention = r } }
 
 // echoing lets the read repeat an ID that is made from the value, in an answer with the given format.
 func echoing(format string) func(*board) {
@@ -225,19 +225,19 @@ func denying(isAssumed bool) func(*board) {
 }
 
 func named(b *board)        { b.post.ShownBy = "list" }
-func fresh(b *board)        { b.list.Freshness = requests.Fresh }
+func fresh(b *board)        { b.list.Freshness = declared.Fresh }
 func clockChanges(b *board) { b.Env.Observer.NoteFault(&histories.Fault{Name: "clock"}) }
 func restarts(b *board)     { b.Env.Observer.Crashes.Add(1) }
 func failsOver(b *board)    { b.Env.Failovers = []string{faultspec.ProbePause} }
-func mayLag(b *board)       { b.list.Freshness = requests.MayBeStale }
+func mayLag(b *board)       { b.list.Freshness = declared.MayBeStale }
 
 // needsOpen lets a post have no effect unless two other changes have preceded it.
 func needsOpen(b *board) {
-	b.others = append(b.others, requests.Request{Name: "create"}, requests.Request{Name: "open"})
+	b.others = append(b.others, declared.Request{Name: "create"}, declared.Request{Name: "open"})
 	had := make(map[string]bool)
 	b.hook = func(c *call) bool {
 		if c.name == "open" && !had["create"+c.key] {
-			return c.say(0, "", histories.Definite(requests.ErrNotKept))
+			return c.say(0, "", histories.Definite(declared.ErrNotKept))
 		}
 		had[c.name+c.key] = true
 		return c.name == "post" && !had["open"+c.key] && c.say(200, "done", nil)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
 
@@ -33,11 +33,11 @@ const (
 // discovery finds the pairs among the requests of an application, on a cluster without faults.
 type discovery struct {
 	*client
-	requests []requests.Request
+	requests []declared.Request
 	began    time.Duration
 	// remarks say why changes have no pair, and unconfirmed holds the changes among them that name one.
 	remarks     []string
-	unconfirmed []requests.Request
+	unconfirmed []declared.Request
 	// alwaysShown holds the candidates whose read cannot fail to show a value.
 	alwaysShown []*pairs.Pair
 
@@ -63,7 +63,7 @@ func (d *discovery) run(ctx context.Context) []*pair {
 	if len(found) == 0 && d.env.Groups.Count <= 1 {
 		found = d.verifyAll(ctx, d.search(ctx, fixedKey))
 	}
-	for _, r := range lists.Filter(d.requests, requests.Request.MayBeShown) {
+	for _, r := range lists.Filter(d.requests, declared.Request.MayBeShown) {
 		if d.reasons[r.Name] == "" || slices.ContainsFunc(found, func(p *pair) bool { return p.Change.Name == r.Name }) {
 			continue
 		}
@@ -78,12 +78,12 @@ func (d *discovery) run(ctx context.Context) []*pair {
 // search returns the pairs that have shown one value. It first sends each request alone. In later rounds, a change that
 // no read has shown follows the requests that have succeeded meanwhile.
 func (d *discovery) search(ctx context.Context, sharedKey string) (found []*pairs.Pair) {
-	left := lists.Filter(d.requests, func(r requests.Request) bool { return !r.IsRead || len(r.Keeps) > 0 })
+	left := lists.Filter(d.requests, func(r declared.Request) bool { return !r.IsRead || len(r.Keeps) > 0 })
 	chains := [][]pairs.Step{nil}
 	// creating holds all requests that have succeeded and that seem to create something.
 	var creating []pairs.Step
 	hasSucceeded := make(map[string]bool)
-	for round := 0; round < maxRounds && slices.ContainsFunc(left, requests.Request.MayBeShown); round++ {
+	for round := 0; round < maxRounds && slices.ContainsFunc(left, declared.Request.MayBeShown); round++ {
 		attempts, shown := d.tryAll(ctx, left, chains, sharedKey)
 		found = append(found, shown...)
 		chains = nil
@@ -102,7 +102,7 @@ func (d *discovery) search(ctx context.Context, sharedKey string) (found []*pair
 		if len(chains) > 0 && len(creating) > 1 {
 			chains = append(chains, creating)
 		}
-		left = lists.Filter(left, func(r requests.Request) bool {
+		left = lists.Filter(left, func(r declared.Request) bool {
 			return !hasSucceeded[r.Name] || r.MayBeShown() && !hasChange(found, r.Name)
 		})
 	}
@@ -116,7 +116,7 @@ func hasChange(all []*pairs.Pair, name string) bool {
 // tryAll sends each request after each chain, until a read shows it. The values that are not shown at once share the
 // time to appear.
 func (d *discovery) tryAll(
-	ctx context.Context, all []requests.Request, chains [][]pairs.Step, sharedKey string,
+	ctx context.Context, all []declared.Request, chains [][]pairs.Step, sharedKey string,
 ) (attempts []attempt, found []*pairs.Pair) {
 	isOpen := func(a attempt) bool { return a.Change.MayBeShown() && !hasChange(found, a.Change.Name) }
 	read := func(attempts []attempt) bool {
@@ -128,7 +128,7 @@ func (d *discovery) tryAll(
 		return !slices.ContainsFunc(attempts, isOpen)
 	}
 	// The changes without a value come first, because they may remove values that have not appeared yet.
-	all = slices.SortedStableFunc(slices.Values(all), func(a, b requests.Request) int {
+	all = slices.SortedStableFunc(slices.Values(all), func(a, b declared.Request) int {
 		return lists.TrueFirst(b.MayBeShown(), a.MayBeShown())
 	})
 	for _, r := range all {
@@ -157,7 +157,7 @@ func (d *discovery) try(ctx context.Context, p pairs.Pair) (accepted []attempt) 
 	reason := "did not succeed with a key like " + pairs.FirstOfDiscovery.Key()
 	for _, node := range d.env.NodesFrom(slices.Index(d.env.Nodes, d.server)) {
 		p.Sample = d.unused()
-		err := d.ask(ctx, node, func(ctx context.Context, client requests.Client) error {
+		err := d.ask(ctx, node, func(ctx context.Context, client declared.Client) error {
 			_, err := sendAll(ctx, client, &p, p.Sample)
 			return err
 		})
@@ -188,8 +188,8 @@ var errOnlyAccepted = errors.New("gets the status 202, which promises nothing un
 	"`answers: [{status: 202, means: ok}]`")
 
 // sendAll sends the earlier requests and the change, and returns their answers.
-func sendAll(ctx context.Context, client requests.Client, p *pairs.Pair, n pairs.Number) ([]requests.Answer, error) {
-	var all []requests.Answer
+func sendAll(ctx context.Context, client declared.Client, p *pairs.Pair, n pairs.Number) ([]declared.Answer, error) {
+	var all []declared.Answer
 	for i, step := range append(slices.Clone(p.Earlier), p.Change) {
 		value := n.Value()
 		if i < len(p.Earlier) {
@@ -291,8 +291,8 @@ func (d *discovery) verify(ctx context.Context, p pairs.Pair) (*pair, error) {
 
 // writeSample writes a new value. Its answers count as usual only if the value appears.
 func (d *discovery) writeSample(ctx context.Context, p *pairs.Pair) (n pairs.Number, err error) {
-	var got []requests.Answer
-	d.server, err = d.offer(ctx, d.server, 3*showTime, func(ctx context.Context, client requests.Client) (err error) {
+	var got []declared.Answer
+	d.server, err = d.offer(ctx, d.server, 3*showTime, func(ctx context.Context, client declared.Client) (err error) {
 		n = d.unused()
 		got, err = sendAll(ctx, client, p, n)
 		return err

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
 
 // learnPresence waits until any node shows a value, and learns from that answer.
 func (d *discovery) learnPresence(ctx context.Context, p *pairs.Pair, n pairs.Number, limit time.Duration) error {
-	_, err := d.offer(ctx, d.server, limit, func(ctx context.Context, client requests.Client) error {
+	_, err := d.offer(ctx, d.server, limit, func(ctx context.Context, client declared.Client) error {
 		isShown, err := p.LearnPresence(ctx, client, n)
 		if err == nil && !isShown {
 			return errNotShown
@@ -27,7 +27,7 @@ func (d *discovery) learnPresence(ctx context.Context, p *pairs.Pair, n pairs.Nu
 // applications answer with an error then.
 func (d *discovery) learnAbsence(ctx context.Context, p *pairs.Pair) {
 	p.Absent = nil
-	learn := func(ctx context.Context, client requests.Client, n pairs.Number) error {
+	learn := func(ctx context.Context, client declared.Client, n pairs.Number) error {
 		answer, err := client.Send(ctx, p.Read.Name, p.KeyOf(n), 0)
 		if err != nil && !errors.As(err, new(answers.Error)) {
 			return err
@@ -41,10 +41,10 @@ func (d *discovery) learnAbsence(ctx context.Context, p *pairs.Pair) {
 	}
 	// An error only leaves more answers unclear.
 	n := d.unused()
-	read := func(ctx context.Context, client requests.Client) error { return learn(ctx, client, n) }
+	read := func(ctx context.Context, client declared.Client) error { return learn(ctx, client, n) }
 	_, _ = d.offer(ctx, d.server, 0, read)
 	if len(p.Earlier) > 0 {
-		_ = d.ask(ctx, d.server, func(ctx context.Context, client requests.Client) error { return p.Prepare(ctx, client, n) })
+		_ = d.ask(ctx, d.server, func(ctx context.Context, client declared.Client) error { return p.Prepare(ctx, client, n) })
 		_, _ = d.offer(ctx, d.server, 0, read)
 	}
 }
@@ -55,7 +55,7 @@ func (d *discovery) learnEcho(ctx context.Context, p *pairs.Pair) error {
 		return nil
 	}
 	n := d.unused()
-	_, err := d.offer(ctx, d.server, 3*showTime, func(ctx context.Context, client requests.Client) error {
+	_, err := d.offer(ctx, d.server, 3*showTime, func(ctx context.Context, client declared.Client) error {
 		return p.LearnEcho(ctx, client, n)
 	})
 	return err
@@ -67,12 +67,12 @@ func (d *discovery) learnFollowers(ctx context.Context, p *pairs.Pair) {
 	p.Change.OfFollowers = nil
 	others := probe.Except(d.env.Nodes, d.server)
 	n := d.unused()
-	prepare := func(ctx context.Context, client requests.Client) error { return p.Prepare(ctx, client, n) }
+	prepare := func(ctx context.Context, client declared.Client) error { return p.Prepare(ctx, client, n) }
 	if len(others) == 0 || d.ask(ctx, d.server, prepare) != nil {
 		return
 	}
-	var answer requests.Answer
-	err := d.ask(ctx, others[0], func(ctx context.Context, client requests.Client) (err error) {
+	var answer declared.Answer
+	err := d.ask(ctx, others[0], func(ctx context.Context, client declared.Client) (err error) {
 		answer, err = client.Send(ctx, p.Change.Name, p.KeyOf(n), n.Value())
 		return err
 	})

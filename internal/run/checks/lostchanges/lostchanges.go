@@ -46,7 +46,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
@@ -107,7 +107,7 @@ func (c *Check) Prepare(ctx context.Context) {
 		if c.isFull.Load() {
 			return false, nil
 		}
-		return true, workload.Probe(ctx, client.(requests.Client), op)
+		return true, workload.Probe(ctx, client.(declared.Client), op)
 	})
 }
 
@@ -193,6 +193,6 @@ func (c *Check) isHealthy(ctx context.Context) bool {
 
 func (c *Check) record(key, format string, args ...any) {
 	c.Record(histories.Event{
-		F: requests.Pairs, Key: key, Since: c.History.Elapsed(), Error: probe.ShortText(fmt.Errorf(format, args...)),
+		F: declared.Pairs, Key: key, Since: c.History.Elapsed(), Error: probe.ShortText(fmt.Errorf(format, args...)),
 	})
 }

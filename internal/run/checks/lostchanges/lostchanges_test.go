@@ -12,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
@@ -85,13 +85,13 @@ func TestALostChangeIsAViolation(t *testing.T) {
 		"a fresh read lags":                   with("invalid .*returned", fresh, lags),
 		"a fresh read of one node freezes":    with("invalid .*n3", fresh, n3Freezes),
 		"a restart loses everything":          with(lost, restarts, failsOver, losesOld),
-		"a loss within the stated count":      with(lost, retaining(requests.Retention{Count: 150}), keepingLatest(150), loses),
-		"fewer values than stated":            with(lost, retaining(requests.Retention{Count: 60}), keepingLatest(50)),
-		"a shorter life than stated":          with(lost, retaining(requests.Retention{Time: 8 * time.Second}), expiring(6*time.Second)),
-		"an election keeps fewer than stated": with(lost, restarts, failsOver, retaining(requests.Retention{Count: 40}), pruning),
+		"a loss within the stated count":      with(lost, retaining(declared.Retention{Count: 150}), keepingLatest(150), loses),
+		"fewer values than stated":            with(lost, retaining(declared.Retention{Count: 60}), keepingLatest(50)),
+		"a shorter life than stated":          with(lost, retaining(declared.Retention{Time: 8 * time.Second}), expiring(6*time.Second)),
+		"an election keeps fewer than stated": with(lost, restarts, failsOver, retaining(declared.Retention{Count: 40}), pruning),
 		"an election keeps less time than stated": with(lost, restarts, failsOver,
-			retaining(requests.Retention{Time: 4 * time.Second}), pruning),
-		"a sweep is early, and the test is long over": with(lost, retaining(requests.Retention{Time: 4 * time.Second}),
+			retaining(declared.Retention{Time: 4 * time.Second}), pruning),
+		"a sweep is early, and the test is long over": with(lost, retaining(declared.Retention{Time: 4 * time.Second}),
 			hiding(func(c *call, e entry, _ int) bool {
 				return c.now-e.written > 2*time.Second && (e.written < 15*time.Second || e.written > 20*time.Second)
 			}), hooked(func(_ *board, c *call) bool {
@@ -191,15 +191,15 @@ func TestAFactOrAStatementSetsAnObservationAside(t *testing.T) {
 		"a fresh read fails with 409": with("valid", fresh, inFault("list", 409, "")),
 		"followers reject with 200":   with("valid .*showed [1-9]", fresh, followersSay200),
 		"a read repeats its ID":       with("valid .*showed [1-9]", named, echoing(`{"id":%q,"exists":%t}`)),
-		"the stated count":            with(outside, retaining(requests.Retention{Count: 50}), keepingLatest(50)),
-		"the stated time":             with(outside, named, retaining(requests.Retention{Time: 4 * time.Second}), expiring(4*time.Second)),
-		"reads fail just before the stated time": with(outside, retaining(requests.Retention{Time: 4 * time.Second}),
+		"the stated count":            with(outside, retaining(declared.Retention{Count: 50}), keepingLatest(50)),
+		"the stated time":             with(outside, named, retaining(declared.Retention{Time: 4 * time.Second}), expiring(4*time.Second)),
+		"reads fail just before the stated time": with(outside, retaining(declared.Retention{Time: 4 * time.Second}),
 			expiring(4*time.Second), hooked(func(_ *board, c *call) bool {
 				isSlow := c.name == "list" && strings.HasPrefix(c.key, "k2") && c.now > 20*time.Second && c.now < 21*time.Second
 				return isSlow && c.say(503, "", answers.Error{Text: "busy"})
 			})),
-		"the stated count at elections": with(outside, restarts, failsOver, retaining(requests.Retention{Count: 30}), pruning),
-		"the stated time at elections": with(outside, restarts, failsOver, retaining(requests.Retention{Time: 4 * time.Second}),
+		"the stated count at elections": with(outside, restarts, failsOver, retaining(declared.Retention{Count: 30}), pruning),
+		"the stated time at elections": with(outside, restarts, failsOver, retaining(declared.Retention{Time: 4 * time.Second}),
 			expiring(4*time.Second)),
 		"a retry publishes values late": with(late, hiding(func(c *call, e entry, _ int) bool {
 			return e.written/time.Second == 15 && c.now < 45*time.Second
@@ -215,7 +215,7 @@ func TestAGuessMakesTheRunUnknownAndNamesTheLineThatSettlesIt(t *testing.T) {
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
 		"a clock fault": with("unknown .*changed a clock.*`shown-by: list`", clockChanges, loses),
 		"a clock fault and a stated time": with("unknown .*changed a clock[^;]*before the time of its `retention`", named,
-			clockChanges, retaining(requests.Retention{Time: time.Minute}), loses),
+			clockChanges, retaining(declared.Retention{Time: time.Minute}), loses),
 		"a cleanup at each election":        with(oldest, restarts, failsOver, pruning),
 		"the oldest vanish without restart": with(oldest, failsOver, losesOld),
 		"the old leader cleans up late": with(oldest, restarts, failsOver, losesOld, func(b *board) {
@@ -227,7 +227,7 @@ func TestAGuessMakesTheRunUnknownAndNamesTheLineThatSettlesIt(t *testing.T) {
 		"a node never catches up":            with("unknown .*n3 showed no new value.*`fresh: true`", n3Freezes),
 		"a fault makes the board full":       with("unknown .*stops succeeding.*did not happen without faults", afterFault(quota)),
 		"posts stay only in another read": with("unknown .*another read still shows", func(b *board) {
-			b.others = append(b.others, requests.Request{Name: "ledger", IsRead: true})
+			b.others = append(b.others, declared.Request{Name: "ledger", IsRead: true})
 		}, afterFault(hiding(func(c *call, e entry, _ int) bool { return c.name == "list" && e.written/time.Second == 15 }))),
 	})
 }
@@ -235,7 +235,7 @@ func TestAGuessMakesTheRunUnknownAndNamesTheLineThatSettlesIt(t *testing.T) {
 func TestWithoutAPairTheVerdictSaysWhatToAdd(t *testing.T) {
 	const none = "unknown lost changes would not be noticed: add a read"
 	probetest.Test(t, runWorkload, map[string]probetest.Case{
-		"the file rules it out":      with(none, loses, func(b *board) { b.post.ShownBy = requests.NoRead }),
+		"the file rules it out":      with(none, loses, func(b *board) { b.post.ShownBy = declared.NoRead }),
 		"the field is ignored":       with(none, loses, func(b *board) { b.list.Ignore = []string{"posts"} }),
 		"the read consumes":          with(none+".*twice", hiding(func(_ *call, e entry, _ int) bool { return e.reads > 0 })),
 		"the read always has the ID": with(none+".*never written", loses, echoing(`{"id":%[1]q}`)),
@@ -244,7 +244,7 @@ func TestWithoutAPairTheVerdictSaysWhatToAdd(t *testing.T) {
 			return c.name == "post" && b.perform(c) && c.say(202, "", nil)
 		})),
 		"a named pair is wrong": with("unknown the change tag has `shown-by: list`", func(b *board) {
-			b.others = append(b.others, requests.Request{Name: "tag", UsesValue: true, ShownBy: "list"})
+			b.others = append(b.others, declared.Request{Name: "tag", UsesValue: true, ShownBy: "list"})
 		}),
 	})
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
@@ -109,7 +109,7 @@ func (a *audit) readAtOnce(ctx context.Context, node string, records []pairs.Rec
 	client := a.newClient()
 	defer client.Close()
 	var sightOf func(pairs.Number) pairs.Sight
-	err := client.ask(ctx, node, func(ctx context.Context, client requests.Client) (err error) {
+	err := client.ask(ctx, node, func(ctx context.Context, client declared.Client) (err error) {
 		sightOf, err = a.pair.LookAtAll(ctx, client, a.newest)
 		return err
 	})

@@ -8,7 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
-	"github.com/capsize-raft/capsize/internal/nodes/requests"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
 
@@ -27,7 +27,7 @@ func (a *audit) judgeStale(ctx context.Context) {
 		}
 	}
 	read := a.pair.Read
-	if read.Freshness == requests.Fresh && unclear != "" {
+	if read.Freshness == declared.Fresh && unclear != "" {
 		// A stale answer may have another form than the answer for a new key.
 		remedy := "give that answer a rule in `answers` of the read, with `means: unknown` or `means: not-found`"
 		a.SetAside(grounds.ByGuess("unclear-read", remedy), "the read "+read.Name+" lacks a value in an unusual answer",
@@ -35,7 +35,7 @@ func (a *audit) judgeStale(ctx context.Context) {
 	}
 	switch {
 	case len(stale) == 0:
-	case read.Freshness == requests.Fresh:
+	case read.Freshness == declared.Fresh:
 		readers, _ := a.readers(ctx)
 		for _, n := range stale[:min(len(stale), maxSuspects)] {
 			// This read tells a stale answer from a lost write.
@@ -53,7 +53,7 @@ func (a *audit) isMissing(n pairs.Number) bool {
 
 func (a *audit) allowStale() {
 	excuse := pairs.StaleRead
-	if a.pair.Read.Freshness == requests.Unstated {
+	if a.pair.Read.Freshness == declared.Unstated {
 		excuse = excuse.Unless("give the read `fresh: true` if it must not, and otherwise `fresh: false`")
 	}
 	a.SetAside(excuse, "the read "+a.pair.Read.Name+" gives stale answers", "")
@@ -75,7 +75,7 @@ func (a *audit) judgeLaggingNodes(ctx context.Context) {
 	if len(lagging) == 0 || len(current) == 0 {
 		return
 	}
-	if a.pair.Read.Freshness == requests.Fresh {
+	if a.pair.Read.Freshness == declared.Fresh {
 		if n, isAcknowledged := a.recordWrite(ctx); isAcknowledged && a.recordReads(ctx, append(lagging, current...), n) {
 			a.suspect(pairs.Suspicion{Register: n}, 0)
 			return
@@ -83,7 +83,7 @@ func (a *audit) judgeLaggingNodes(ctx context.Context) {
 	}
 	detail := fmt.Sprintf("%s showed no new value for %s", lists.And(lagging), words.Duration(a.Clock.Now()-a.began))
 	excuse := grounds.ByGuess("lagging-node", "give the read `fresh: true` if that is a violation, or `fresh: false`")
-	if a.pair.Read.Freshness == requests.MayBeStale {
+	if a.pair.Read.Freshness == declared.MayBeStale {
 		// A node whose reads have frozen looks the same, so the verdict line names it.
 		excuse = grounds.ByStatement("node-may-lag").Unless("give the read `fresh: true` if that is a violation")
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/findings/demands"
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 var jointLeft = demands.Demand{
@@ -22,7 +22,7 @@ var jointLeft = demands.Demand{
 // the last list of some node was joint.
 //
 // In some correct systems an operator has to complete an interrupted change, so the demand needs the promise
-// [traits.InterruptedChange].
+// [declared.InterruptedChange].
 func (c *Check) DemandJointLeft(ctx context.Context) {
 	if !c.MayProbe(ctx) || c.Traits.IsSelfManaged() || max(c.Groups.Count, c.Can.Groups) > 1 {
 		return
@@ -33,7 +33,7 @@ func (c *Check) DemandJointLeft(ctx context.Context) {
 		if !isMember || !c.lists.wasJoint(node) {
 			continue
 		}
-		if !c.Traits.Promises(traits.InterruptedChange) {
+		if !c.Traits.Promises(declared.InterruptedChange) {
 			c.noteJoint(node)
 			return
 		}
@@ -47,7 +47,7 @@ func (c *Check) DemandJointLeft(ctx context.Context) {
 func (c *Check) noteJoint(leader string) {
 	if !c.Recovery.Healed {
 		c.Note("the leader %s was still in a joint configuration after healing; add `survives: [%s]` to the system file if "+
-			"it should leave that without a further request", leader, traits.InterruptedChange)
+			"it should leave that without a further request", leader, declared.InterruptedChange)
 	}
 }
 

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/nodes/traits"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
 // staysJoint makes some nodes list a change of n3 until a time, in a system that promises to complete its changes.
 func staysJoint(until time.Duration, nodes ...string) func(*probetest.Cluster) {
 	return func(c *probetest.Cluster) {
-		c.Env.Traits.Survives = []string{traits.InterruptedChange}
+		c.Env.Traits.Survives = []string{declared.InterruptedChange}
 		c.OnRequest = func(r *probetest.Request) error {
 			if r.Kind == "list" && slices.Contains(nodes, r.Node) && c.History.Elapsed() < until {
 				r.Members[2].Joint = true

@@ -18,7 +18,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/faults/stall"
+	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/nodes/attached"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
@@ -142,7 +142,7 @@ func (c *Check) restoreReplicas(ctx context.Context, step schedule.Planned) ([]s
 		return []string{"no change was requested"}, nil
 	}
 	if err := s.restore(ctx); err != nil {
-		return nil, &stall.Error{Pending: schedule.Without(s.original, s.voters), Err: err}
+		return nil, &faultspec.StallError{Pending: schedule.Without(s.original, s.voters), Err: err}
 	}
 	return []string{s.describe()}, nil
 }

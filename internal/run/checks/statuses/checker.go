@@ -11,7 +11,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
@@ -99,18 +98,18 @@ func withoutSuspicion(events []histories.Event, count int64) checkers.Result {
 const exitDelay = 2 * time.Second
 
 // Doubts returns what the whole history has against a suspicion, beyond what its watcher knew.
-func (c Checker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
+func (c Checker) Doubts(run *checkers.Run) (all []grounds.Doubt) {
 	watch, confirmed := find(run.History, watchEvent), find(run.History, suspicionEvent)
 	if confirmed == nil {
 		return nil
 	}
 	add := func(rule, reason string) {
-		all = append(all, doubts.Doubt{
+		all = append(all, grounds.Doubt{
 			Rule: rule, Checkers: []string{c.Name()}, From: confirmed.Since, To: confirmed.Time, Reason: reason,
 		})
 	}
 	if watch.Key == indexesUnchecked {
-		add(doubts.UncheckedIndexes, "the run could not test what the indexes mean, so repeat it")
+		add(grounds.UncheckedIndexes, "the run could not test what the indexes mean, so repeat it")
 	}
 	named := evidence.Observations(run.History, witnessEvent)
 	witnesses := lists.Map(named, func(e *histories.Event) string { return e.Node })
@@ -118,17 +117,17 @@ func (c Checker) Doubts(run *checkers.Run) (all []doubts.Doubt) {
 	isWitness := func(node string) bool { return len(witnesses) == 0 || slices.Contains(witnesses, node) }
 	for _, e := range evidence.Observations(run.History, histories.Exited) {
 		if isWitness(e.Node) && e.Time >= confirmed.Since && e.Time <= confirmed.Time+exitDelay {
-			add(doubts.DisturbedWitness, e.Node+" has exited meanwhile")
+			add(grounds.DisturbedWitness, e.Node+" has exited meanwhile")
 		}
 	}
 	for _, loss := range checkers.Losses(run.History) {
 		if isWitness(loss.Node) && loss.Since <= confirmed.Time {
-			add(doubts.DisturbedWitness, "the harness has lost "+loss.String())
+			add(grounds.DisturbedWitness, "the harness has lost "+loss.String())
 		}
 	}
 	for _, broken := range run.Breaches {
 		if broken.At <= confirmed.Time {
-			add(doubts.DisturbedWitness, "a correct system may not survive "+broken.String())
+			add(grounds.DisturbedWitness, "a correct system may not survive "+broken.String())
 		}
 	}
 	return all

@@ -16,7 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/service"
-	"github.com/capsize-raft/capsize/internal/findings/doubts"
+	"github.com/capsize-raft/capsize/internal/findings/grounds"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 )
@@ -72,7 +72,7 @@ func (c *Cluster) Result() string {
 		return "nothing" + c.said
 	}
 	run := &checkers.Run{Nodes: c.Env.Nodes, History: events}
-	run.Doubts = doubts.Of(judges, run)
+	run.Doubts = grounds.DoubtOf(judges, run)
 	results := judging.JudgeAll(context.Background(), run, judges)
 	verdict := judging.Overall(results)
 	results = lists.Filter(results, func(r checkers.Result) bool { return r.Verdict == verdict })
