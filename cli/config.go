@@ -244,8 +244,8 @@ type sources struct {
 	systemIsFile bool        // the key system named the system file
 }
 
-// applySaved lets a saved plan keep the meaning that [rundir.LoadPlan] gives it, unless the user has chosen other values.
-// It keeps its release only with its own system and program.
+// applySaved lets a saved plan keep the meaning that [rundir.LoadPlan] gives it, unless the user has chosen other
+// values. It keeps its release only with its own system and program.
 func (s *sources) applySaved(plan *harness.Plan) {
 	if s.origin(plankey.Nemesis) == byFile && rundir.PredatesRequiredFaults(s.file) {
 		plan.OptionalFaults = slices.Clone(plan.Nemesis)

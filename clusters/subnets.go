@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// NextAddress returns an address of an IPv4 subnet that is not in use, and stores it in last. It takes the addresses in turn,
-// beginning after the highest one in use, so that a former address stays unanswered for as long as possible. It omits
-// the first address of hosts and the last one, where the checker's machine may be.
+// NextAddress returns an address of an IPv4 subnet that is not in use, and stores it in last. It takes the addresses in
+// turn, beginning after the highest one in use, so that a former address stays unanswered for as long as possible. It
+// omits the first address of hosts and the last one, where the checker's machine may be.
 func NextAddress(subnet netip.Prefix, inUse []string, last *netip.Addr) (string, error) {
 	if !last.IsValid() {
 		for _, text := range inUse {

@@ -4,7 +4,7 @@
 //
 // To add a built-in system to Capsize itself, list its adapter in systemsByName and in cli/lists.go, give it a row in
 // docs/systems.md and an entry in ci/nightly.yaml, and test it with "checker conform". To change a default release,
-// edit Release in the package of the system, the go.mod of its node, and the releases in
+// edit Release in the adapter of the system, the go.mod of its node, and the releases in
 // internal/findings/known/shipped.
 package harness
 

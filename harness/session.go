@@ -41,8 +41,8 @@ func NewSearchSession() *Session {
 	return &Session{agent: new(deploy.SharedAgent), pinned: new(build.Pinned)}
 }
 
-// NewDebugSession returns a session in which each simulator runs under the debugger Delve. It supports only one run at a
-// time.
+// NewDebugSession returns a session in which each simulator runs under the debugger Delve. It supports only one run at
+// a time.
 func NewDebugSession() (*Session, error) {
 	path, err := exec.LookPath("dlv")
 	if err != nil {

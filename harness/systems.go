@@ -50,7 +50,8 @@ var systemsByName = newRegistry("system", map[string]System{
 		Source: referenceSource, Simulated: raftnode.Simulated,
 		Groups: func(p *Plan) (systems.Groups, error) { return raftnode.Groups(p.Groups), nil },
 		survives: []string{
-			declared.LateNode, declared.EarlyPartition, declared.EarlyCrash, declared.UnresolvedNames, declared.InterruptedChange,
+			declared.LateNode, declared.EarlyPartition, declared.EarlyCrash, declared.UnresolvedNames,
+			declared.InterruptedChange,
 		},
 	},
 

@@ -66,7 +66,8 @@ func (r *run) recordStart(complete nemesis.Schedule, hasStarted, haveNodesFailed
 		r.options.Session.startRecord(r.plan).Started(setup)
 	case haveNodesFailed && !complete.DisturbsStart(): // see controlStart
 		file := r.plan.system.file
-		r.failedStart = &deploy.StartFailure{StartSetup: setup, MayCreateData: filepath.IsLocal(file.Data) && file.CreatesData == nil}
+		mayCreateData := filepath.IsLocal(file.Data) && file.CreatesData == nil
+		r.failedStart = &deploy.StartFailure{StartSetup: setup, MayCreateData: mayCreateData}
 	}
 }
 

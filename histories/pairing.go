@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/intmap"
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 )
 
 // Pairing finds the invocation of each completion in a stream of events. Unlike [Operations], it keeps only the pending
 // invocations. Its zero value is ready for use.
 type Pairing struct {
-	pending intmap.Map[*Event] // by process
-	unused  []*Event           // so that a long history allocates nothing for each operation
+	pending intkeys.Map[*Event] // by process
+	unused  []*Event            // so that a long history allocates nothing for each operation
 }
 
 // Add takes the next event, and returns the invocation that it completes, or else nil. The result is a copy that is

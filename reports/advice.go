@@ -73,8 +73,9 @@ var partWords = map[causes.Part]string{
 	causes.VoteCount:     "whether a candidate counts only votes of its current term, and a node votes once in a term",
 	causes.DeterminismAndRestore: "whether applying an entry is deterministic, and whether a snapshot restores " +
 		"the same state",
-	causes.Determinism:     "whether applying an entry is deterministic",
-	causes.CatchUp:         "how the log of a follower is repaired and catches up: nextIndex, snapshots and their connections",
+	causes.Determinism: "whether applying an entry is deterministic",
+	causes.CatchUp: "how the log of a follower is repaired and catches up: nextIndex, snapshots and " +
+		"their connections",
 	causes.RejectedVotes:   "why votes are rejected, and what makes a leader step down or a follower campaign",
 	causes.TermOfRejection: "whether the rejection of a vote or pre-vote makes the candidate adopt the higher term",
 	causes.StepDown:        "whether a leader steps down when no quorum answers it, and why the others do not replace it",

@@ -80,7 +80,8 @@ func (e search) optionalItems() []Field {
 	}), 55))
 	add("add", advice[:first]...)
 	add("code", e.Coverage.CodeSummary())
-	add("note", lists.Filter(remarksOf(e.Exploration), func(note string) bool { return !slices.Contains(e.Caveats, note) })...)
+	isNoCaveat := func(note string) bool { return !slices.Contains(e.Caveats, note) }
+	add("note", lists.Filter(remarksOf(e.Exploration), isNoCaveat)...)
 	add("unknown", firstOf(lists.Map(e.Undecided, func(u results.Undecided) string {
 		return fmt.Sprintf("%s (%s)", plural(u.Tests, "test"), u.Reason)
 	}), 55))

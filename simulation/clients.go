@@ -12,7 +12,6 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/simulation/network"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -113,7 +112,7 @@ func (c *processClient) Perform(ctx context.Context, op workloads.Op) (answer cl
 	if op.Node != "" {
 		nodes = nil // the operation tests this node
 	}
-	var attempts leaders.Attempts
+	var attempts clientloop.Attempts
 	ask := func(node string) (err error) {
 		answer.Reply, err = c.send(ctx, node, c.perform(op))
 		attempts.Add(node, err)

@@ -2,8 +2,8 @@ package systems
 
 import "time"
 
-// Properties are the capabilities that are plain data, and that an adapter and a system file state alike. The comment of
-// each field is written for both, because "checker schema" shows it as the description of the key.
+// Properties are the capabilities that are plain data, and that an adapter and a system file state alike. The comment
+// of each field is written for both, because "checker schema" shows it as the description of the key.
 type Properties struct {
 	// Image is a container image with the node's program. The container engine must already have the image. The image's
 	// own command starts the node, unless the system file has `start` or `args`.

@@ -6,17 +6,16 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/checkers/lag"
 )
 
 // cluster is what an explanation must know of the cluster before it calls a write lost.
 type cluster struct {
 	nodes []string // that answer reads; none: not known
-	lag   lag.Limit
+	lag   checkers.LagLimit
 }
 
 func clusterOf(run *checkers.Run) cluster {
-	return cluster{answeringNodes(run.History, nodesOf(run)), lag.LimitOf(run.History)}
+	return cluster{answeringNodes(run.History, nodesOf(run)), checkers.LagLimitOf(run.History)}
 }
 
 // each reports whether the nodes are known, and all of them satisfy a condition.

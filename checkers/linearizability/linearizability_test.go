@@ -434,8 +434,8 @@ func TestViolationsAreExplained(t *testing.T) {
 	}
 }
 
-// A value has the revision at which it was written: an older value with a newer revision was written again, and one with its
-// own was not.
+// A value has the revision at which it was written: an older value with a newer revision was written again, and one
+// with its own was not.
 func TestRevisionsTellALostWriteFromOneThatTookEffectTwice(t *testing.T) {
 	for revision, says := range map[int64]string{
 		3: "1 reappeared after it had been overwritten",

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/internal/testimage"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/nemesis/agent/disk"
 )
@@ -226,7 +225,7 @@ func TestAnImageThatKeepsItsStateElsewhereIsNotValid(t *testing.T) {
 	testenv.Nightly(t)
 	program := filepath.Join(t.TempDir(), "dodger")
 	command(t, "", []string{"CGO_ENABLED=0"}, "go", "build", "-o", program, "./testdata/dodger")
-	image := loadImage(t, testimage.Image{
+	image := loadImage(t, testImage{
 		Programs: map[string]string{"/dodger": program}, WorkingDir: "/srv", Volumes: map[string]struct{}{"/var/db": {}},
 	})
 	file := strings.NewReplacer(

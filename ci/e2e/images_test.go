@@ -9,12 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/capsize-raft/capsize/ci/internal/testimage"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
 // loadImage gives the engine an image for the time of a test, and returns its name.
-func loadImage(t *testing.T, image testimage.Image) string {
+func loadImage(t *testing.T, image testImage) string {
 	t.Helper()
 	needDocker(t)
 	name := fmt.Sprintf("capsize-test:%d-%s", os.Getpid(), strings.ReplaceAll(t.Name(), "/", "-"))
@@ -53,7 +52,7 @@ func textOf(t *testing.T, path ...string) string {
 // etcdImageFile returns the example of the documentation, with an image of the installed etcd.
 func etcdImageFile(t *testing.T) string {
 	needProgram(t, "/usr/bin/etcd")
-	image := loadImage(t, testimage.Image{
+	image := loadImage(t, testImage{
 		Programs: map[string]string{"/bin/etcd": "/usr/bin/etcd"}, Cmd: []string{"etcd"}, User: "65532:65532",
 	})
 	return textFile(t, "etcd.yaml", strings.Replace(textOf(t, "../../docs/examples/etcd-image.yaml"), "my-etcd:latest", image, 1))
@@ -96,7 +95,7 @@ func runSteps(t *testing.T, want int, steps []string, args ...string) *checker {
 
 // primaryImage returns an image of that store with a bug, which may be empty.
 func primaryImage(t *testing.T, bug string) string {
-	return loadImage(t, testimage.Image{
+	return loadImage(t, testImage{
 		Programs:   map[string]string{"/opt/store/primary": buildPrimary(t)},
 		Files:      map[string]string{"/etc/passwd": "store:x:1234:2345::/home/store:\n"},
 		Entrypoint: []string{"./primary"}, Cmd: []string{"--replaced"}, Env: []string{"BUG=" + bug},
@@ -175,7 +174,7 @@ func TestEveryKindOfFaultWorksInAnImageWithoutAShell(t *testing.T) {
 func TestAPowerFailureReachesAVolumeAtAFixedPath(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	image := loadImage(t, testimage.Image{
+	image := loadImage(t, testImage{
 		Programs: map[string]string{}, Files: map[string]string{"/etc/passwd": ""}, User: "1234",
 		Entrypoint: []string{"/opt/primary"}, Volumes: map[string]struct{}{"/data": {}},
 	})

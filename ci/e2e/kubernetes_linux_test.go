@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/capsize-raft/capsize/ci/internal/testimage"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 )
 
@@ -131,7 +130,7 @@ func TestKubernetesRunsEtcdInAnImageWithoutAShell(t *testing.T) {
 
 func TestKubernetesFindsABrokenStore(t *testing.T) {
 	k := newTenant(t, "restricted")
-	image := loadImage(t, testimage.Image{
+	image := loadImage(t, testImage{
 		Programs: map[string]string{"/opt/store/primary": buildPrimary(t)}, Entrypoint: []string{"./primary"},
 		Env: []string{"BUG=forget"}, User: "1234:2345", WorkingDir: "/opt/store",
 	})

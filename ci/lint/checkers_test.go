@@ -34,7 +34,7 @@ func checkerNames(t *testing.T) []string {
 	t.Helper()
 	checks, named := make(map[string]bool), make(map[string]string) // by directory and type
 	for _, dir := range []string{
-		"checkers", "internal/checkers", "workloads", "harness", "internal/run",
+		"checkers", "internal/checkers", "workloads", "harness", "internal/run", "internal/judge", "internal/workloads",
 		"internal/foreign", "internal/script",
 	} {
 		err := filepath.WalkDir(filepath.Join("../..", dir), func(path string, entry fs.DirEntry, err error) error {

@@ -91,19 +91,38 @@ func constantsOfHistories(files map[string]*ast.File) map[string]string {
 
 // A check that nobody calls passes its own tests, but examines no run.
 func TestEveryCheckIsUsedByThePhasesOfARun(t *testing.T) {
-	used := make(map[string]bool)
+	const checks = "internal/run/checks"
+	used := make(map[string]bool) // by directory, and by the exported names of package checks
 	files := goFiles(t, false)
 	for file, tree := range files {
-		if path.Dir(file) == "internal/run/phases" || strings.HasPrefix(file, "internal/virtual/") {
-			for _, dir := range importedDirs(tree) {
+		if path.Dir(file) != "internal/run/phases" && !strings.HasPrefix(file, "internal/virtual/") {
+			continue
+		}
+		dirs := importedDirs(tree)
+		for node := range ast.Preorder(tree) {
+			if selector, isSelector := node.(*ast.SelectorExpr); isSelector {
+				dir := dirs[types.ExprString(selector.X)]
 				used[dir] = true
+				used[dir+"."+selector.Sel.Name] = true
 			}
 		}
 	}
-	for file := range files {
-		if dir := path.Dir(file); path.Dir(dir) == "internal/run/checks" && !used[dir] {
-			t.Errorf("no run uses %s: add it to the list in internal/run/phases/checks.go", dir)
-			used[dir] = true
+	for file, tree := range files {
+		dir := path.Dir(file)
+		isUsed := path.Dir(dir) != checks || used[dir]
+		if dir == checks && hasFileComment(tree) {
+			isUsed = false
+			for _, declaration := range tree.Decls {
+				declare(declaration, func(name string, _ ast.Node) { isUsed = isUsed || used[checks+"."+name] })
+			}
+		}
+		if !isUsed {
+			t.Errorf("no run uses %s: add it to the list in internal/run/phases/checks.go", file)
 		}
 	}
+}
+
+// hasFileComment reports whether a file says what it is for, as the first file of each check does.
+func hasFileComment(file *ast.File) bool {
+	return len(file.Comments) > 0 && strings.HasPrefix(file.Comments[0].Text(), "This file ")
 }

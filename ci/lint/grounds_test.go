@@ -17,11 +17,15 @@ var groundOfConstructor = map[string]string{
 // tableOfExcuses is the package in which each excuse is a row with its own description.
 const tableOfExcuses = "internal/checkers/excuses"
 
-func TestAPackageDescribesEveryExcuseThatKeepsARunValid(t *testing.T) {
+func TestAPackageOrItsFileDescribesEveryExcuseThatKeepsARunValid(t *testing.T) {
 	files := goFiles(t, false)
 	comments := make(map[string]string) // by directory, each on one line
 	for name, file := range files {
-		comments[path.Dir(name)] += strings.Join(strings.Fields(file.Doc.Text()), " ")
+		for _, comment := range file.Comments {
+			if comment == file.Doc || strings.HasPrefix(comment.Text(), "This file ") {
+				comments[path.Dir(name)] += strings.Join(strings.Fields(comment.Text()), " ")
+			}
+		}
 	}
 	for name, file := range files {
 		for node := range ast.Preorder(file) {
@@ -40,8 +44,9 @@ func TestAPackageDescribesEveryExcuseThatKeepsARunValid(t *testing.T) {
 			}
 			excuse, _ := strconv.Unquote(literal.Value)
 			want := " " + excuse + " (" + ground + ")"
-			if dir := path.Dir(name); dir != tableOfExcuses && !strings.Contains(comments[dir], want) {
-				t.Errorf("%s: the comment of the package must say what%s sets aside, and what limits that", name, want)
+			dir := path.Dir(name)
+			if dir != tableOfExcuses && !strings.Contains(comments[dir], want) {
+				t.Errorf("%s: the comment of the package or the file must say what%s sets aside, and what limits that", name, want)
 			}
 		}
 	}

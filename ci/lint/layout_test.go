@@ -29,43 +29,50 @@ import (
 // The longest matching prefix counts. A directory may import its own subdirectories. A name that ends with "/." is for
 // one package, without its subdirectories.
 var mayImport = map[string][]string{
-	"cmd":         {"programs"},
+	"cmd":         {"programs", "systems/maelstrom/bridge"},
 	"cmd/checker": {"cli"},
-	"capsizetest": {"plans", "harness", "search", "virtual", "reports"},
-	"cli":         {"plans", "commands", "search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
-	"commands":    {"plans", "search", "harness", "virtual", "deploy", "reports", "results", "run", "script", "programs", "checkers", "systems", "clusters", "histories"},
+	"capsizetest": {"plans", "harness", "search", "reports"},
+	"cli":         {"plans", "commands", "search", "harness", "virtual", "deploy", "reports", "results", "judge", "run", "script", "record", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"commands":    {"plans", "search", "harness", "virtual", "deploy", "reports", "results", "judge", "run", "script", "record", "programs", "checkers", "systems", "clusters", "histories"},
 
+	"commands/conform": {"harness", "deploy", "judge", "run", "script", "workloads", "record", "checkers", "nemesis", "systems", "clusters", "histories"},
 	// These decide, so they keep their state in results, and leave its presentation to others.
-	"commands/nightly": {"plans", "commands", "search", "harness", "virtual", "reports/publish", "results", "run", "checkers", "clusters"},
-	"commands/bisect":  {"plans", "search", "harness", "deploy", "reports/publish", "results", "run", "systems", "clusters"},
+	"commands/nightly": {"plans", "commands", "search", "harness", "virtual", "reports/publish", "results", "judge", "record", "checkers", "clusters"},
+	"commands/bisect":  {"plans", "search", "harness", "deploy", "reports/publish", "results", "judge", "run/clock", "record", "systems", "clusters"},
 	"commands/suite":   {"harness", "results", "clusters/scratch"},
-	"commands/repeat":  {"commands/suite", "plans", "commands/regress", "search", "harness", "virtual", "reports/publish", "results", "run"},
-	"search/tally":     {"results", "run/aside", "run/recurrence", "run/rundir", "checkers"},
+	"commands/regress": {"commands/suite", "plans", "search", "harness", "reports/publish", "results", "judge", "record", "systems"},
+	"search/tally":     {"results", "judge/recurrence", "record", "checkers"},
 
-	"harness": {"lockstep", "deploy", "virtual", "search/explore", "search/trial", "foreign", "plans", "run", "script", "raftnode/kv", "reports", "results", "programs", "checkers", "workloads", "nemesis", "systems", "clusters", "histories"},
+	"harness": {"lockstep", "deploy", "virtual", "search/explore", "search/trial", "foreign", "reports", "results", "judge", "run", "script", "workloads", "record", "plans", "raftnode/kv", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
 	// A search runs its tests only through a trial.Runner.
-	"search":         {"plans", "run", "script", "reports", "results", "checkers", "nemesis/schedule", "systems", "clusters", "histories"},
-	"search/sources": {"plans", "search/explore", "search/nearby", "search/subject", "search/trial", "run", "script", "results", "nemesis/schedule", "histories"},
-	"plans":          {"run/load", "run/plankey", "run/rundir", "nemesis/schedule"},
+	"search":         {"reports", "results", "judge", "run", "script", "workloads", "record", "plans", "checkers", "nemesis/schedule", "systems", "clusters", "histories"},
+	"search/trial":   {"search/explore", "search/tally", "reports/publish", "results", "judge", "record", "plans", "checkers", "nemesis/schedule", "histories"},
+	"search/sources": {"search/explore", "search/subject", "search/trial", "results", "judge", "run", "script", "workloads", "record", "plans", "nemesis/schedule", "histories"},
 
-	"deploy":            {"lockstep/guest", "plans", "run", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
+	"deploy":            {"lockstep/guest", "judge/verdict", "run", "workloads", "record", "plans", "programs", "checkers", "nemesis", "systems", "clusters", "histories"},
 	"deploy/build":      {"systems", "clusters"},
-	"virtual":           {"plans", "deploy/build", "simulation/faults", "simulation/network", "run", "checkers", "workloads", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"simulation":        {"plans", "search", "run", "script", "raftnode", "reports", "results", "checkers", "workloads", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
+	"virtual":           {"deploy/build", "simulation/faults", "simulation/network", "judge/timeline", "run", "workloads", "record", "plans", "checkers", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"simulation":        {"search", "reports", "results", "judge", "run", "script", "workloads", "record", "plans", "raftnode", "checkers", "nemesis/catalog", "nemesis/schedule", "systems", "clusters", "histories"},
 	"simulation/faults": {"nemesis/scheduler", "nemesis/catalog", "nemesis/schedule", "clusters", "histories"},
 	"lockstep":          {},
 	"programs":          {"nemesis/agent", "raftnode", "systems/maelstrom/bridge"},
 
-	"foreign":         {"run/verdict", "run/rundir", "workloads", "checkers", "nemesis/schedule", "histories"},
-	"reports":         {"results", "run/causes", "run/evidence", "run/follow", "run/rundir", "run/statement", "run/story", "run/timeline", "run/verdict", "checkers", "histories"},
-	"results":         {"script/checklist", "run/evidence", "run/follow", "run/recurrence", "run/rundir", "checkers", "histories"},
-	"reports/publish": {"reports", "results", "run/rundir", "nemesis/schedule"},
-	"run":             {"lockstep/guest", "script", "workloads", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
-	"run/conform":     {"run", "script", "workloads", "checkers", "nemesis", "systems", "clusters", "histories"},
-	"script":          {"run/clientloop", "run/clock", "run/evidence", "run/follow", "run/marks", "workloads", "checkers", "nemesis/schedule", "histories"},
+	"foreign":         {"judge/verdict", "workloads", "record/rundir", "checkers", "nemesis/schedule", "histories"},
+	"reports":         {"results", "judge", "record", "checkers", "histories"},
+	"reports/publish": {"reports", "results", "record/rundir", "plans", "nemesis/schedule"},
+	"results":         {"judge/recurrence", "script/rules", "record", "checkers", "histories"},
+
+	// The judge reads what a run has recorded. Of the run itself it knows only the checks whose events it judges.
+	"judge":  {"run/checks/machines", "run/checks/statuses", "script/rules", "workloads", "record", "checkers", "nemesis/catalog", "nemesis/schedule", "systems/command", "histories"},
+	"run":    {"lockstep/guest", "script", "workloads", "record", "plans", "checkers", "nemesis/catalog", "nemesis/maintenance", "nemesis/membership", "nemesis/schedule", "systems", "clusters", "histories"},
+	"script": {"run/clientloop", "run/clock", "run/marks", "workloads", "record", "checkers", "nemesis/schedule", "histories"},
+
+	"workloads":      {"record/aside", "record/evidence", "checkers", "histories"},
+	"workloads/load": {"workloads", "plans", "systems/.", "histories"},
+	"record":         {"plans", "checkers", "nemesis/schedule", "systems/.", "histories"},
+	"plans":          {"nemesis/schedule"},
 
 	"systems":   {"lockstep/guest", "raftnode/kv", "clusters", "histories"},
-	"workloads": {"checkers", "histories"},
 	"checkers":  {"histories"},
 	"histories": {},
 
@@ -93,15 +100,15 @@ var mayImport = map[string][]string{
 
 	"ci":                       {},
 	"ci/internal/image":        {"clusters/docker"},
-	"ci/internal/mutants":      {"plans", "harness", "search", "virtual", "commands/corpus", "deploy/build", "run/plankey", "clusters/scratch"},
+	"ci/internal/mutants":      {"plans", "harness", "search", "virtual", "commands/regress", "deploy/build", "clusters/scratch"},
 	"ci/internal/measure":      {"commands/suite", "harness", "reports", "results"},
-	"ci/power":                 {"ci/internal/measure", "plans", "ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "run/plankey", "results"},
-	"ci/soak":                  {"plans", "harness", "commands/nightly", "deploy/build", "results", "run/rundir"},
+	"ci/power":                 {"ci/internal/measure", "plans", "ci/internal/mutants", "harness", "search", "virtual", "deploy/build", "results"},
+	"ci/soak":                  {"plans", "harness", "commands/nightly", "deploy/build", "results", "record/rundir"},
 	"ci/suites":                {"lockstep"},
 	"ci/pairs":                 {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
 	"ci/bench/explore":         {"ci/bench/internal", "commands/suite", "results"},
-	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "ci/internal/measure", "commands/bisect", "commands/suite", "harness", "run/rundir", "results"},
+	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "ci/internal/measure", "commands/bisect", "commands/suite", "harness", "record/rundir", "results"},
 	"ci/bench/realbugs":        {"ci/bench/internal", "ci/internal/measure", "results", "plans", "commands/regress", "harness", "search", "virtual"},
 	"ci/bench/speed":           {"ci/bench/internal", "commands/suite", "results"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},
@@ -195,7 +202,7 @@ func TestNoTopLevelFoldersImportEachOther(t *testing.T) {
 	if cycle := folderCycle(mayImport); cycle != nil {
 		t.Errorf("the layout allows %s", strings.Join(cycle, " to import "))
 	}
-	for from, to := range map[string]string{"simulation": "harness", "nemesis/agent": "programs/agent", "histories": "run/rundir"} {
+	for from, to := range map[string]string{"simulation": "harness", "nemesis/agent": "programs/agent", "histories": "record/rundir"} {
 		wrong := maps.Clone(mayImport)
 		wrong[from] = []string{to}
 		if folderCycle(wrong) == nil {
@@ -232,8 +239,19 @@ func TestTheLayoutRefusesUpwardImports(t *testing.T) {
 	}
 }
 
+func TestEachJobOfARunIsALayerOfItsOwn(t *testing.T) {
+	fromTheTop := []string{"commands/conform", "judge/verdict", "run/phases", "workloads/load", "record/rundir", "plans"}
+	for i, upper := range fromTheTop {
+		for _, lower := range fromTheTop[i+1:] {
+			if allowed("internal/"+lower, "internal/"+upper) {
+				t.Errorf("%s may import %s", lower, upper)
+			}
+		}
+	}
+}
+
 func TestWhatDecidesCannotImportReports(t *testing.T) {
-	for _, dir := range []string{"results", "search/tally", "search/sources/cells", "commands/nightly", "commands/bisect", "commands/repeat"} {
+	for _, dir := range []string{"results", "search/tally", "search/trial", "search/sources/cells", "commands/nightly", "commands/bisect", "commands/regress"} {
 		if allowed("internal/"+dir, "reports") || !allowed("internal/"+dir, "internal/results") {
 			t.Errorf("%s must be allowed to import results, and not reports", dir)
 		}
@@ -255,7 +273,7 @@ func allowed(from, to string) bool {
 	if room == "" {
 		return false
 	}
-	return within(to, room) || slices.ContainsFunc(mayImport[room], func(below string) bool { return within(to, below) })
+	return within(to, room) || slices.ContainsFunc(mayImport[room], func(below string) bool { return within(to+"/.", below) })
 }
 
 func within(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }

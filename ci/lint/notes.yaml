@@ -64,8 +64,8 @@
     - "service: no time limit is set (--serve-within)"
     - "verdict: %s still ran %s after it was asked"
     - "verdict: no update succeeded for %s from %s on"
-    - "writes: --probe-each-node could not make"
-    - "writes: no node was stopped for --probe-each-node: that takes"
+    - "checks: --probe-each-node could not make"
+    - "checks: no node was stopped for --probe-each-node: that takes"
 - allowed-by: >-
     --time-limit, --rate, --concurrency and the faults that the user has chosen leave no occasion for this check. The
     run must still meet every need of a valid run.
@@ -81,7 +81,7 @@
   notes:
     - "cli: note: no faults are injected, because this is"
     - "cli: note: unlike in Maelstrom"
-    - "emergency: the traces end at the first %s, after"
+    - "checks: the traces end at the first %s, after"
     - "harness: no node is upgraded to %s: the schedule"
     - "harness: the answers are not compared across the upgrade"
     - "verdict: an error on %s may come from the"
@@ -129,7 +129,7 @@
   notes:
     - "application: %s was no longer compared as a follower"
     - "application: Check adds checkers.NeedSnapshots"
-    - "failovers: compareAnswers adds text"
+    - "checks: compareAnswers adds text"
 - allowed-by: >-
     The user has chosen virtual time, and `packages` names no Go package for this command, or the program needs cgo. A
     fault that needs the command is refused if the user names it.
@@ -237,7 +237,7 @@
     - "bridge: rejectDestination adds why"
     - "bridge: the node printed a line that is not"
     - "deploy: exited adds event.Error"
-    - "failovers: every node was seen to have a snapshot"
+    - "checks: every node was seen to have a snapshot"
     - "followers: %s answers writes with an error while another"
     - "followers: the followers answered with errors only while they"
     - "harness: the shipped known findings of libraries have no"
@@ -277,7 +277,7 @@
     checkers have found.
   notes:
     - "historyfile: No violation found in %d tests"
-    - "repeat: with other seeds and times"
+    - "regress: with other seeds and times"
     - "results: No failure"
     - "search: No violation in"
     - "search: so far, after"
@@ -418,7 +418,6 @@
     Every run that was asked for is decided. The variants and the random tests are a further sample.
   notes:
     - "lab: Random tests can find bugs that the rules"
-    - "repeat: %s were too short for all %d"
 - complete: >-
     The search has chosen these values or tests itself, and others take their place. A value that the user has set, or
     that the system file promises, makes the search invalid or unknown instead.
@@ -436,7 +435,7 @@
 - complete: >-
     A timeout under overload leaves its test undecided, and a search is unknown if too many of its tests are.
   notes:
-    - "results: the machine was overloaded during %s, which hides"
+    - "reports: the machine was overloaded during %s, which hides"
 - complete: >-
     The note is about the course of the search, its measurements or its reports. Every test is judged in the same way.
   notes:
@@ -445,9 +444,9 @@
     - "compare: all nodes run in network namespaces, since one"
     - "compare: the systems ran in virtual time, so the"
     - "jobs: the results are from %s; states and kinds"
-    - "replay: so its history may differ, and a failure"
-    - "replay: warning: this test is from Capsize %s and"
-    - "replay: warning: this test is from an earlier version"
+    - "trial: so its history may differ, and a failure"
+    - "trial: warning: this test is from Capsize %s and"
+    - "trial: warning: this test is from an earlier version"
     - "search: a report was not written: %v"
     - "search: calibrate adds text"
     - "search: findPairs adds e.Error"

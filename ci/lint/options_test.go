@@ -87,7 +87,8 @@ func TestEveryOptionIsSetSomewhere(t *testing.T) {
 	for key, fields := range options {
 		for _, field := range fields {
 			dir, _, _ := strings.Cut(key, ".")
-			if !set[key+"."+field] && !assigned[dir+"."+field] && !notSet[key+"."+field] {
+			hasFlag := dir == "internal/plans" // cli/everyflag_test.go shows that each flag arrives.
+			if !hasFlag && !set[key+"."+field] && !assigned[dir+"."+field] && !notSet[key+"."+field] {
 				t.Errorf("%s.%s is never set: remove it, or add it to notSet with the reason", key, field)
 			}
 		}

@@ -134,7 +134,7 @@ var plantedElsewhere = map[string]string{
 	// These need the built-in reference node, real processes or commands on the nodes.
 	"fsyncs":              "internal/checkers/traces/fsyncs_test.go TestADurableEntryNeedsAnFsyncAfterItsAppend",
 	"preload":             "internal/run/checks/preload_test.go TestEveryPreloadedValueIsReadOnEveryNode",
-	"restore-and-rebuild": "internal/run/checks/emergency/emergency_test.go TestARestoredClusterMustServeAndHaveTheLastWrite",
+	"restore-and-rebuild": "internal/run/checks/emergency_test.go TestARestoredClusterMustServeAndHaveTheLastWrite",
 	// This one needs a whole search.
 	"state-machines": "ci/pairs/machines_test.go TestEachBugOfTheShelfIsAViolationOrAWarningThatNamesIt",
 	// These judge only Go tests.

@@ -294,7 +294,8 @@ func (r *reading) restarts(failure story.Failure, steps []story.Step) {
 	}
 }
 
-// installations checks that a story mentions a snapshot if the node in its title has installed one, and has logged that.
+// installations checks that a story mentions a snapshot if the node in its title has installed one, and has logged
+// that.
 func (r *reading) installations(failure story.Failure, steps []story.Step) {
 	isLogged := func(e *histories.Event) bool {
 		return e.Node == failure.Node && e.Error != "" && e.Time < failure.At-reaction &&

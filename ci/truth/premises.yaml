@@ -265,7 +265,7 @@
 - check: internal/run/checks.CheckStableLeader
   shows: The term rose each time that an isolated follower returned.
   phrases: [a follower that returns deposes the leader]
-- check: internal/run/checks/emergency.probes
+- check: internal/run/checks.probes
   shows: After the restore or the rebuild, the requests failed or the last write was missing.
   phrases: [the cluster did not serve after its rebuild from NODE, the rebuild from NODE lost a write,
     the cluster did not serve after its restore from a backup of NODE, the restore from a backup of NODE lost a write]
@@ -284,7 +284,7 @@
 - check: internal/run/checks.demandReads
   shows: The reads that the node had served failed until the time was over.
   phrases: [the node NODE no longer answers the final reads]
-- check: internal/run/checks/limits.verify
+- check: internal/run/checks.verify
   shows: A request within the declared limit failed, or returned another value.
   phrases: [a request within the limit of NODE is not served, a request at the limit of NODE has a wrong result]
 - check: internal/run/checks/members.demandChange

@@ -4,8 +4,8 @@ package deploy
 //
 // Capsize creates the data directory, and for some faults it covers that directory with a file system, or hooks the
 // clocks of the process. A correct system may not tolerate one of these, and nothing in its description shows that. So
-// after a failed start a [StartRecord] starts the cluster in other ways. It blames a preparation only if the cluster starts
-// without it and fails with it, and it remembers the answer for the later runs of the same system.
+// after a failed start a [StartRecord] starts the cluster in other ways. It blames a preparation only if the cluster
+// starts without it and fails with it, and it remembers the answer for the later runs of the same system.
 
 import (
 	"maps"
@@ -62,8 +62,8 @@ type StartFailure struct {
 	MayCreateData bool
 }
 
-// TrialStarter starts the cluster of a failure in another way. ok is false if the result says nothing about the system, as
-// after an interruption.
+// TrialStarter starts the cluster of a failure in another way. ok is false if the result says nothing about the system,
+// as after an interruption.
 type TrialStarter func(StartSetup) (result TrialResult, ok bool)
 
 // TrialResult is the result of one start.
@@ -72,7 +72,8 @@ type TrialResult struct {
 	Err  error // nil: the cluster has served
 }
 
-// StartRecord has what is known about the starts of one system. It is safe for concurrent use, and its zero value is empty.
+// StartRecord has what is known about the starts of one system. It is safe for concurrent use, and its zero value is
+// empty.
 type StartRecord struct {
 	trying sync.Mutex // is held during trials, so that concurrent tests do not repeat them
 

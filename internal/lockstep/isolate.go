@@ -27,8 +27,8 @@ import (
 // addresses of hosts for them.
 var capabilities = []uintptr{unix.CAP_SYS_ADMIN, unix.CAP_NET_ADMIN, unix.CAP_SYS_PTRACE, unix.CAP_NET_BIND_SERVICE}
 
-// isolatedAttributes start a process in the namespaces that [isolate] needs. It keeps its user, because some servers refuse to
-// run as root.
+// isolatedAttributes start a process in the namespaces that [isolate] needs. It keeps its user, because some servers
+// refuse to run as root.
 func isolatedAttributes() *syscall.SysProcAttr {
 	attributes := &syscall.SysProcAttr{
 		Cloneflags: unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWUTS | unix.CLONE_NEWIPC,
@@ -120,7 +120,8 @@ var processorFiles = map[string]map[string]string{
 	"node": {
 		"online": "0", "possible": "0", "has_cpu": "0", "has_memory": "0",
 		"node0/cpulist": "0", "node0/cpumap": "1", "node0/distance": "10",
-		"node0/meminfo": fmt.Sprintf("Node 0 MemTotal: %d kB\nNode 0 MemFree: %d kB", tracee.MemoryFile>>10, tracee.MemoryFile>>11),
+		"node0/meminfo": fmt.Sprintf("Node 0 MemTotal: %d kB\nNode 0 MemFree: %d kB",
+			tracee.MachineMemory>>10, tracee.MachineMemory>>11),
 	},
 }
 
@@ -158,7 +159,7 @@ func pin(path string) (string, error) {
 
 // cover mounts an empty file system in memory on a directory. By default its size would be that of the real memory.
 func cover(dir string) error {
-	options := fmt.Sprintf("mode=1777,size=%d,nr_inodes=%d", tracee.MemoryFile, tracee.MemoryFile>>12)
+	options := fmt.Sprintf("mode=1777,size=%d,nr_inodes=%d", tracee.MachineMemory, tracee.MachineMemory>>12)
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, options); err != nil {
 		return &fs.PathError{Op: "mount a tmpfs on", Path: dir, Err: err}
 	}

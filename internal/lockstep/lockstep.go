@@ -2,7 +2,7 @@
 // all that they do.
 //
 // [Run] starts a copy of this executable as the supervisor of a [job.Job]. The supervisor gets namespaces of its own
-// (package isolate), starts the program there, and traces it and its descendants (package supervisor). It traces no
+// (isolate.go), starts the program there, and traces it and its descendants (package supervisor). It traces no
 // other process, and none of them survives it. It also ends when its caller does.
 //
 // # Threads that never wait

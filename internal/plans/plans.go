@@ -21,9 +21,9 @@ const NoLimit = "none"
 // Plan is the complete configuration of a run. Flags, environment variables and capsize.yaml resolve to it, and a run
 // directory has it as plan.yaml, with the seed.
 //
-// Each option is a field of one group. Code that needs some options embeds their group, or the whole plan, so that a new
-// option reaches it without a further edit. The YAML name of an option is also that of its flag, and package plankey
-// has its help text.
+// Each option is a field of one group. Code that needs some options embeds their group, or the whole plan, so that a
+// new option reaches it without a further edit. The YAML name of an option is also that of its flag, and package
+// plankey has its help text.
 type Plan struct {
 	RunOptions     `yaml:",inline"`
 	ClusterOptions `yaml:",inline"`

@@ -2,9 +2,9 @@ package search
 
 // This file finds the events that separate the tests which have failed in one way from those which have passed.
 //
-// An event is one of the timeline, or a line of a log. [contrastTests] remembers only which kinds of events each test has had,
-// and [sharedEvents] ranks those of one failed run by the Ochiai coefficient, as spectrum-based fault localization ranks
-// statements. The result is a correlation, so it never changes a verdict.
+// An event is one of the timeline, or a line of a log. [contrastTests] remembers only which kinds of events each test
+// has had, and [sharedEvents] ranks those of one failed run by the Ochiai coefficient, as spectrum-based fault
+// localization ranks statements. The result is a correlation, so it never changes a verdict.
 
 import (
 	"cmp"
@@ -61,8 +61,8 @@ const (
 	maxExcess = 0.3
 )
 
-// sharedEvents returns the events of a failed test that best separate the failed tests from the passed ones, with the best
-// event first. It returns none if there are too few tests.
+// sharedEvents returns the events of a failed test that best separate the failed tests from the passed ones, with the
+// best event first. It returns none if there are too few tests.
 func sharedEvents(test contrastTest, failed, passed *contrastTests) []evidence.SharedEvent {
 	if failed.count < minFailed || passed.count < minPassed {
 		return nil

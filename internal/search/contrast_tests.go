@@ -19,8 +19,8 @@ type contrastTest struct {
 	Family string
 }
 
-// contrastTests is a set of tests with the same result, such as all passed ones. The zero value is an empty set. It is not safe
-// for concurrent use.
+// contrastTests is a set of tests with the same result, such as all passed ones. The zero value is an empty set. It is
+// not safe for concurrent use.
 type contrastTests struct {
 	count int
 	// byFeature has the set of tests for each feature, with one bit for each test.

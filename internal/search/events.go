@@ -18,7 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/reports"
 )
 
-// This file turns the history and the logs of a run into the events by which package contrast compares failed tests
+// This file turns the history and the logs of a run into the events by which contrast.go compares failed tests
 // with passed ones.
 
 // timelineOf returns the timeline of the history and the faults of a run.

@@ -93,5 +93,6 @@ func (s *shrinker) repeatInNewProcess(ctx context.Context, failed *trial.Outcome
 		return nil, trial.RecordComparison{}, err
 	}
 	failsAgain := tally.ViolationOf(result.Judgement, []string{checker}) != nil
-	return again, trial.CompareRecords(trial.RecordOf(failed.Run.History), trial.RecordOf(again.Run.History), failsAgain), nil
+	first := trial.RecordOf(failed.Run.History)
+	return again, trial.CompareRecords(first, trial.RecordOf(again.Run.History), failsAgain), nil
 }

@@ -49,8 +49,8 @@ func (c buildCache) pathOf(k cacheKey) string {
 	return filepath.Join(string(c), fmt.Sprintf("%s%.8x%s", k.prefix(), sha256.Sum256([]byte(k.Version)), suffix))
 }
 
-// cacheEntry is a directory in the cache. The caller must keep this value reachable while it uses the directory, because the
-// garbage collector would otherwise release its lock.
+// cacheEntry is a directory in the cache. The caller must keep this value reachable while it uses the directory,
+// because the garbage collector would otherwise release its lock.
 type cacheEntry struct {
 	Dir  string
 	lock *os.File

@@ -15,7 +15,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
-	"github.com/capsize-raft/capsize/raftnode/internal/race"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/wal"
 )
@@ -342,7 +341,7 @@ func TestACrashAtEveryOperationLeavesAConsistentDisk(t *testing.T) {
 		t.Fatalf("only %d operations to crash at", dry.Operations())
 	}
 	seeds := uint64(4)
-	if race.Enabled {
+	if HasRaceDetector {
 		seeds = 1
 	}
 	for at := 1; at <= dry.Operations(); at++ {

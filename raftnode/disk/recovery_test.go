@@ -10,7 +10,6 @@ import (
 	"github.com/capsize-raft/capsize/raftnode/disk"
 	"github.com/capsize-raft/capsize/raftnode/files"
 	"github.com/capsize-raft/capsize/raftnode/files/crashfs"
-	"github.com/capsize-raft/capsize/raftnode/internal/race"
 	"github.com/capsize-raft/capsize/raftnode/kv"
 	"github.com/capsize-raft/capsize/raftnode/raft"
 	"github.com/capsize-raft/capsize/raftnode/replica"
@@ -327,7 +326,7 @@ func TestANodeThatCrashesAtAnyOperationKeepsItsPromisesAndRejoins(t *testing.T) 
 		t.Fatalf("only %d operations to crash at", operations)
 	}
 	step := 1
-	if race.Enabled {
+	if disk.HasRaceDetector {
 		step = 7 // CI runs all of them without the race detector, too
 	}
 	installed := 0

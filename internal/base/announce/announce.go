@@ -1,6 +1,6 @@
 // Package announce tells whoever waits for a command how it is progressing. A build takes from seconds to minutes, and
-// it can happen deep inside any command, so the context says where it is announced. In the same way a run tells a search
-// that it has not stalled, and a check tells a command that it must no longer be interrupted.
+// it can happen deep inside any command, so the context says where it is announced. In the same way a run tells a
+// search that it has not stalled, and a check tells a command that it must no longer be interrupted.
 package announce
 
 import (

@@ -8,7 +8,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// ZstdFrameEnd returns the end of the frame at an offset in a file of that size. An incomplete frame ends beyond the size.
+// ZstdFrameEnd returns the end of the frame at an offset in a file of that size. An incomplete frame ends beyond the
+// size.
 func ZstdFrameEnd(file io.ReaderAt, size, at int64, frame zstd.Header) (int64, error) {
 	at += int64(frame.HeaderSize)
 	for last := false; !last; {

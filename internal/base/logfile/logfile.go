@@ -1,4 +1,4 @@
-// Package logfile writes the output of a program to a log of limited size.
+// Package logfile writes the output of a program to a log of limited size, and reads the times of its lines.
 //
 // The first [HeadSize] bytes of a log are complete. After them a [Writer] keeps the lines that match a rule, with some
 // lines around them, and the last lines before each exit. A line in the log marks each gap. The log is only appended

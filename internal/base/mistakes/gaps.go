@@ -22,7 +22,8 @@ func GapMark(missing string) string {
 // GapsIn reports whether a text has a gap.
 func GapsIn(text string) bool { return marker.MatchString(text) }
 
-// OpenGaps describes each gap in the values of a document by its line, its key and what is missing. Comments have no gaps.
+// OpenGaps describes each gap in the values of a document by its line, its key and what is missing. Comments have no
+// gaps.
 func OpenGaps(document *yaml.Node) []string { return openBelow(document, "") }
 
 func openBelow(node *yaml.Node, key string) (open []string) {

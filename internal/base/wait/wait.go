@@ -1,4 +1,4 @@
-// Package wait sleeps without ignoring a context, and uses channels without waiting.
+// Package wait sleeps without ignoring a context, waits for concurrent calls, and uses channels without waiting.
 package wait
 
 import (

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Fields returns the keys of a struct with their fields, in the order of the file. It includes the fields of the structs
-// that are inline, and the Index of each field begins at t.
+// Fields returns the keys of a struct with their fields, in the order of the file. It includes the fields of the
+// structs that are inline, and the Index of each field begins at t.
 func Fields(t reflect.Type) iter.Seq2[string, reflect.StructField] {
 	return func(yield func(string, reflect.StructField) bool) {
 		for field := range t.Fields() {

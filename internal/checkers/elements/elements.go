@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/checkers/lag"
 )
 
 // Checker follows each element of each key. Only the reads at the end, after all faults were healed,
@@ -47,7 +46,7 @@ func (c *Checker) Check(_ context.Context, run *checkers.Run) checkers.Result {
 		}
 		k.add(c, op)
 	}
-	limit := lag.LimitOf(run.History)
+	limit := checkers.LagLimitOf(run.History)
 	for _, k := range order {
 		if len(run.Nodes) > 0 { // another tool has waited before its final reads
 			k.lag = &limit
@@ -66,7 +65,7 @@ type key struct {
 	reads         []histories.Operation
 	indeterminate []histories.Operation // takes: each may have removed one element
 	ignored       bool                  // it has other operations, so its elements are unknown
-	lag           *lag.Limit            // nil: the first final read was late enough to prove a loss
+	lag           *checkers.LagLimit    // nil: the first final read was late enough to prove a loss
 }
 
 func (k *key) add(c *Checker, op histories.Operation) {

@@ -1,4 +1,5 @@
 // Package exclusion checks that a lock has one owner at a time, also if it has leases or can be acquired again.
+// It also checks the fencing tokens of a lock.
 package exclusion
 
 import (

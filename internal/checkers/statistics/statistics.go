@@ -14,8 +14,8 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/base/radix"
 	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
@@ -156,7 +156,7 @@ func (c counter) counts() map[string]checkers.Counts {
 
 // measured returns the counts with the latencies.
 func (n *tally) measured() checkers.Counts {
-	new(radix.Sorter[time.Duration]).Sort(n.latencies, func(d *time.Duration) int64 { return int64(*d) })
+	new(intkeys.Sorter[time.Duration]).Sort(n.latencies, func(d *time.Duration) int64 { return int64(*d) })
 	n.P50, n.P90 = quantile(n.latencies, 0.5), quantile(n.latencies, 0.9)
 	n.P99, n.Max = quantile(n.latencies, 0.99), quantile(n.latencies, 1)
 	return n.Counts

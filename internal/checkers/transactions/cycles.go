@@ -4,10 +4,9 @@ import (
 	"runtime"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/intmap"
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // addOrders completes the graph with the order within processes and that of real time, and notes its size.
@@ -136,7 +135,7 @@ func (c *check) processEdges(calls []int32) {
 
 // eachInProcess visits each transaction that follows a completed one in its process, with the last such one.
 func (c *check) eachInProcess(calls []int32, visit func(before, t int32)) {
-	var last intmap.Map[int32]
+	var last intkeys.Map[int32]
 	for _, t := range calls {
 		p := c.txns[t].Process
 		if before, any := last.Get(p); any && c.returned(before) < c.txns[t].Call {
@@ -156,7 +155,7 @@ func (c *check) byCall() []int32 {
 			calls = append(calls, int32(t))
 		}
 	}
-	new(radix.Sorter[int32]).Sort(calls, func(t *int32) int64 { return c.txns[*t].Call })
+	new(intkeys.Sorter[int32]).Sort(calls, func(t *int32) int64 { return c.txns[*t].Call })
 	return calls
 }
 
@@ -171,7 +170,7 @@ func (c *check) byReturn() []int32 {
 			c.committed = append(c.committed, int32(t))
 		}
 	}
-	new(radix.Sorter[int32]).Sort(c.committed, func(t *int32) int64 { return c.txns[*t].Return })
+	new(intkeys.Sorter[int32]).Sort(c.committed, func(t *int32) int64 { return c.txns[*t].Return })
 	return c.committed
 }
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // History collects transactions for a check. It needs less than half the memory of a slice of [Txn], and gives the
@@ -79,7 +79,7 @@ func (h *History) Add(txn Txn) {
 
 // SortByID orders the transactions by their IDs. Otherwise they keep the order in which they were added.
 func (h *History) SortByID() {
-	new(radix.Sorter[storedTxn]).Sort(h.txns, func(txn *storedTxn) int64 { return int64(txn.ID) })
+	new(intkeys.Sorter[storedTxn]).Sort(h.txns, func(txn *storedTxn) int64 { return int64(txn.ID) })
 }
 
 // ID returns the ID of the transaction at a position, such as one of [Anomaly.Txns].

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 	"github.com/capsize-raft/capsize/internal/base/memory"
-	"github.com/capsize-raft/capsize/internal/base/radix"
 )
 
 // none is the index of no micro-operation, write or transaction.
@@ -77,7 +77,7 @@ func (c *check) index() string {
 		room = c.indexTxn(t, touched, room)
 	}
 	versions := memory.Make[version](len(c.writes))
-	var sorter radix.Sorter[version]
+	var sorter intkeys.Sorter[version]
 	for k := range int32(len(c.keys)) {
 		key := &c.keys[k]
 		if key.list && key.register {
@@ -166,7 +166,7 @@ func (c *check) indexWrite(w write, key *keyIndex, f function) {
 }
 
 // indexValues sorts the writes of a key by value, and excludes the key if a value repeats.
-func (c *check) indexValues(key *keyIndex, sorter *radix.Sorter[version]) {
+func (c *check) indexValues(key *keyIndex, sorter *intkeys.Sorter[version]) {
 	for i, w := range key.writes {
 		key.byValue[i] = version{w, c.value(w)}
 	}

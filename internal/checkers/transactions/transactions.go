@@ -30,7 +30,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/radix"
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 )
 
 // Type is the outcome of a transaction.
@@ -226,11 +226,11 @@ type buffers struct {
 	sources  []source
 	sinks    []sink
 
-	sizedSorter       radix.Sorter[sizedRead]
-	readingSorter     radix.Sorter[reading]
-	observationSorter radix.Sorter[observation]
-	returningSorter   radix.Sorter[returning]
-	successionSorter  radix.Sorter[succession]
+	sizedSorter       intkeys.Sorter[sizedRead]
+	readingSorter     intkeys.Sorter[reading]
+	observationSorter intkeys.Sorter[observation]
+	returningSorter   intkeys.Sorter[returning]
+	successionSorter  intkeys.Sorter[succession]
 }
 
 // report adds an anomaly, or only counts it if enough of its kind are explained. explain may be

@@ -74,7 +74,8 @@ func (c *Cluster) Readdress(ctx context.Context, name string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.nodes[slices.Index(c.Nodes(), name)]
-	address, err := clusters.NextAddress(c.subnet, lists.Map(c.nodes, func(n *node) string { return n.address }), &c.newest)
+	used := lists.Map(c.nodes, func(n *node) string { return n.address })
+	address, err := clusters.NextAddress(c.subnet, used, &c.newest)
 	if err != nil {
 		return err
 	}

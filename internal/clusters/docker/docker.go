@@ -54,7 +54,7 @@ const (
 	labelOurs    = "capsize"
 	labelRun     = "capsize.run"
 	labelCluster = "capsize.cluster" // distinguishes clusters of runs with the same ID
-	labelChecker = "capsize.checker" // the process that created it: see package owner
+	labelChecker = "capsize.checker" // the process that created it: see remains.Owner
 )
 
 // An engine that shares its processors with dozens of busy nodes needs more than half a minute to

@@ -113,7 +113,8 @@ func (c *Cluster) template(p *pod) kubectl.Object {
 		kubectl.Object{"name": volume["name"], "subPath": hostsFile, "mountPath": "/etc/hosts"})
 	if c.options.FixedData != "" {
 		node["volumeMounts"] = append(node["volumeMounts"].([]kubectl.Object), kubectl.Object{
-			"name": volume["name"], "subPath": path.Join(path.Base(nodeDir), declared.FixedData), "mountPath": c.options.FixedData,
+			"name": volume["name"], "subPath": path.Join(path.Base(nodeDir), declared.FixedData),
+			"mountPath": c.options.FixedData,
 		})
 	}
 	template := kubectl.Template(c.labels(p), kubectl.Object{

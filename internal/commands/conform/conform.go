@@ -1,9 +1,9 @@
 // Package conform tests an adapter. A run's verdict is meaningful only if the adapter is correct: a client that reports
 // a timeout as a failure, or sends a request twice, makes a correct system look inconsistent.
 //
-// [Run] tests an adapter in two ways. It first sends single requests to one cluster, and lets the nemesis perform single
-// steps there. It then tests what the clients report while the leader fails. That takes many requests, so each of those
-// guarantees is a script in an ordinary run, with a history and a report.
+// [Run] tests an adapter in two ways. It first sends single requests to one cluster, and lets the nemesis perform
+// single steps there. It then tests what the clients report while the leader fails. That takes many requests, so each
+// of those guarantees is a script in an ordinary run, with a history and a report.
 package conform
 
 import (

@@ -11,7 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/systems"
 )
 
@@ -82,7 +82,7 @@ func (b *bench) describeNode(ctx context.Context, node string) string {
 
 // followerAdvice ends the message of a request that has failed, because the usual reason is a missing rule.
 func followerAdvice(err error, nodes []string) string {
-	if len(nodes) < 2 || !leaders.IsAnswer(err) {
+	if len(nodes) < 2 || !clientloop.IsAnswer(err) {
 		return ""
 	}
 	return ". If that is how a follower refuses a request, give the answer a rule with `means: not-leader`"

@@ -9,7 +9,6 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -38,7 +37,7 @@ func (c *leaderClient) ask(
 		reply, err = perform(kv)
 		return err
 	})
-	if c.movesOn && leaders.IsAnswer(err) && answers.UnmatchedStatus(err) == 0 {
+	if c.movesOn && clientloop.IsAnswer(err) && answers.UnmatchedStatus(err) == 0 {
 		nodes := c.Cluster.Nodes()
 		c.Home = nodes[(slices.Index(nodes, c.served)+1)%len(nodes)]
 	}

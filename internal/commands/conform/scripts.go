@@ -20,9 +20,12 @@ type played struct {
 	Keep func() (report string, err error)
 }
 
-// playScripts tests the guarantees that are scripts, each of which play runs on a new cluster. earlier has the findings of
-// [checkTarget]. Only the script itself decides, because a system that is not linearizable may still be described correctly.
-func playScripts(ctx context.Context, earlier []Finding, play func(name string) (played, error), report func(Finding)) error {
+// playScripts tests the guarantees that are scripts, each of which play runs on a new cluster. earlier has the findings
+// of [checkTarget]. Only the script itself decides, because a system that is not linearizable may still be described
+// correctly.
+func playScripts(
+	ctx context.Context, earlier []Finding, play func(name string) (played, error), report func(Finding),
+) error {
 	for _, script := range rules.Conformance {
 		played, err := play(script.Name)
 		if err != nil || ctx.Err() != nil {

@@ -304,7 +304,8 @@ func failureRules(answer fields, means string) (rules []string) {
 			rules = append(rules, rule(".Answer."+f.path, means))
 		case f.is(codeField) && f.isScalar() && f.Kind() != protoreflect.BoolKind:
 			successes := lists.Rank(f.enumValues(), successValue.MatchString)
-			success := mistakes.GapMark(cmp.Or(oneOf(successes), "the code of a success") + "; a missing key needs an earlier rule")
+			code := cmp.Or(oneOf(successes), "the code of a success")
+			success := mistakes.GapMark(code + "; a missing key needs an earlier rule")
 			if len(successes) == 1 {
 				success = successes[0]
 			}

@@ -221,7 +221,8 @@ func samples(n *results.Night, of func(*rundir.Digest) float64) []results.TrendS
 	var list []results.TrendSample
 	for i := range n.Tests {
 		if t := &n.Tests[i]; t.Outcome == results.Valid && t.Run != nil {
-			list = append(list, results.TrendSample{System: t.System, Series: t.Workload, Test: t.Name, Value: of(&t.Run.Digest)})
+			sample := results.TrendSample{System: t.System, Series: t.Workload, Test: t.Name, Value: of(&t.Run.Digest)}
+			list = append(list, sample)
 		}
 	}
 	return list

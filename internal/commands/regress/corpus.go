@@ -10,8 +10,8 @@ import (
 	"github.com/capsize-raft/capsize/harness"
 )
 
-// LoadCorpus reads every file of dir with that extension, and returns the cases with the given names, or all of them. A case
-// has the name of its file. Errors refer to dir as what.
+// LoadCorpus reads every file of dir with that extension, and returns the cases with the given names, or all of them. A
+// case has the name of its file. Errors refer to dir as what.
 func LoadCorpus[T any](what, dir, extension string, names []string, read func(path string) (T, error)) ([]T, error) {
 	paths, _ := filepath.Glob(filepath.Join(dir, "*"+extension)) // a malformed pattern matches nothing
 	if len(paths) == 0 {

@@ -21,7 +21,8 @@ import (
 	"github.com/capsize-raft/capsize/systems"
 )
 
-// MakeSystem returns a system with its programs for a platform, which is zero for that of this machine. It may build them.
+// MakeSystem returns a system with its programs for a platform, which is zero for that of this machine. It may build
+// them.
 type MakeSystem func(context.Context, clusters.Platform) (systems.System, error)
 
 // Installer copies one list of files to hosts. It finds or builds the programs for each platform once.

@@ -15,8 +15,8 @@ var ErrStopped = errors.New("the run was stopped after a crash")
 // ReadyLimitKey tells the reader of an error message where to set how long a node may take until it serves.
 const ReadyLimitKey = "--ready-limit, or ready-limit in a system file"
 
-// StallError reports that the system under test has not done its part in healing a fault. For example, a restarted node does
-// not serve, or the cluster does not change its members. It is not a failure of the harness.
+// StallError reports that the system under test has not done its part in healing a fault. For example, a restarted node
+// does not serve, or the cluster does not change its members. It is not a failure of the harness.
 type StallError struct {
 	// Pending lists the nodes on which the fault may still be partly active. They are not to blame if they do not
 	// answer.

@@ -43,7 +43,7 @@ var catalog = []Demand{
 		Unmet:   "a follower that returns deposes the leader",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/emergency
+	// internal/run/checks
 	{
 		Key:     "rebuild-serves",
 		Checker: Emergencies,
@@ -52,7 +52,7 @@ var catalog = []Demand{
 		Unmet:   "the cluster did not serve after its rebuild from NODE",
 		Excuses: DuringFaults | NeedsEveryNode,
 	},
-	// internal/run/checks/emergency
+	// internal/run/checks
 	{
 		Key:     "rebuild-kept",
 		Checker: Emergencies,
@@ -60,7 +60,7 @@ var catalog = []Demand{
 		Met:     "each rebuild kept the last write",
 		Unmet:   "the rebuild from NODE lost a write",
 	},
-	// internal/run/checks/emergency
+	// internal/run/checks
 	{
 		Key:     "restore-serves",
 		Checker: Emergencies,
@@ -69,7 +69,7 @@ var catalog = []Demand{
 		Unmet:   "the cluster did not serve after its restore from a backup of NODE",
 		Excuses: DuringFaults | NeedsEveryNode,
 	},
-	// internal/run/checks/emergency
+	// internal/run/checks
 	{
 		Key:     "restore-kept",
 		Checker: Emergencies,
@@ -129,7 +129,7 @@ var catalog = []Demand{
 		Unmet:   "the node NODE no longer answers the final reads",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/limits
+	// internal/run/checks
 	{
 		Key:     "limit-serves",
 		Checker: Limits,
@@ -138,7 +138,7 @@ var catalog = []Demand{
 		Unmet:   "a request within the limit of NODE is not served",
 		Excuses: NeedsEveryNode,
 	},
-	// internal/run/checks/limits
+	// internal/run/checks
 	{
 		Key:     "limit-kept",
 		Checker: Limits,

@@ -37,8 +37,8 @@ func (d Doubt) Covers(checker string, nodes []string, from, to time.Duration) bo
 	return to >= d.From && (d.To == 0 || from <= d.To)
 }
 
-// DoubtOf returns the doubts of those checkers whose findings have premises that the table of excuses cannot see. The types
-// are parameters because package checkers imports this one.
+// DoubtOf returns the doubts of those checkers whose findings have premises that the table of excuses cannot see. The
+// types are parameters because package checkers imports this one.
 func DoubtOf[Checker, Run any](checkers []Checker, run Run) (all []Doubt) {
 	for _, checker := range checkers {
 		if doubter, is := any(checker).(interface{ Doubts(Run) []Doubt }); is {

@@ -8,14 +8,14 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/intmap"
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 	"github.com/capsize-raft/capsize/internal/checkers/operations"
 )
 
 // completions finds successful operations whose completion states another change than their invocation. The file does
 // not say which of the two the system performed, so such a history cannot be valid.
 type completions struct {
-	arguments intmap.Map[histories.Value] // It has the argument of each process with an open change.
+	arguments intkeys.Map[histories.Value] // It has the argument of each process with an open change.
 	count     int
 	first     string // describes the first contradiction
 	misleads  bool   // some contradiction does, see [misleads]

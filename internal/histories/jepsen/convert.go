@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/base/intmap"
+	"github.com/capsize-raft/capsize/internal/base/intkeys"
 	"github.com/capsize-raft/capsize/internal/histories/jepsen/edn"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
@@ -27,10 +27,10 @@ type converter struct {
 	event     histories.Event
 	count     int
 	last      time.Duration
-	open      intmap.Map[*invocation] // by process, as in the file
-	idle      []*invocation           // to be used again
-	unnamed   []*invocation           // open, without :process
-	retired   map[int]bool            // processes, as in the file, with an indeterminate operation
+	open      intkeys.Map[*invocation] // by process, as in the file
+	idle      []*invocation            // to be used again
+	unnamed   []*invocation            // open, without :process
+	retired   map[int]bool             // processes, as in the file, with an indeterminate operation
 	fresh     int
 	accounts  map[string]int64
 	keys      edn.Keys

@@ -3,13 +3,13 @@
 // new bugs.
 //
 // [Package.Library] has a check for each cause, for the source of a library. When the check fires, the node logs a
-// line, which package hooklog reads. The hooks need only the standard library, so they work in real
+// line, which package loglines reads. The hooks need only the standard library, so they work in real
 // processes and in any simulated program.
 //
 // A cause that would do lasting damage is recognized just before the damage happens. If the test has listed it in
-// [loglines.HookVariable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong answer
-// or wrong state has to be excused. The other causes only delay the cluster or affect one read, and are logged for as
-// long as they last. If no hook can recognize a cause, its hook avoids the bug in a test that has listed it.
+// [loglines.HookVariable], the hook blocks its goroutine and the test ends. To Raft that is only a delay, so no wrong
+// answer or wrong state has to be excused. The other causes only delay the cluster or affect one read, and are logged
+// for as long as they last. If no hook can recognize a cause, its hook avoids the bug in a test that has listed it.
 //
 // To add a cause, write its condition in the directory _hooks and its edits in packages.go. It also needs an entry in
 // internal/findings/known/shipped, a row in ci/regress/README.md, and a similar new bug in ci/lookalikes/edits.yaml,

@@ -240,7 +240,8 @@ func (r *Run) causeIn(f checkers.Finding) Cause {
 	case v != nil:
 		text := fmt.Sprintf("Raft's invariant %s, %s, is violated: %s", v.Invariant, v.Name, v.Explanation)
 		return Cause{
-			Ground: ProvenByChecker, Certainty: f.Certainty, At: r.TimeOf(*v), Finding: v.Explanation, Mechanism: r.mechanismOf(*v),
+			Ground: ProvenByChecker, Certainty: f.Certainty, At: r.TimeOf(*v), Finding: v.Explanation,
+			Mechanism: r.mechanismOf(*v),
 		}.saying(reported(text)).in(r.placeOf(f, *v, r.TimeOf(*v)))
 	case f.Leaders != nil:
 		return r.twoLeaders(f)

@@ -37,8 +37,8 @@ func (r *Run) withShared(c Cause, s symptom) Cause {
 	return c.in(placeAfterShared(e, c, s))
 }
 
-// sharedEvent returns the event that sets the failed tests apart from the others, if there is one. It is either an event
-// of the timeline or a log line.
+// sharedEvent returns the event that sets the failed tests apart from the others, if there is one. It is either an
+// event of the timeline or a log line.
 func (r *Run) sharedEvent() (e evidence.SharedEvent, isOfTimeline, found bool) {
 	decisive := lists.Filter(r.Shared, evidence.SharedEvent.IsDecisive)
 	if len(decisive) == 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // This file lets the processor's cycle counter follow virtual time. The instructions that read it raise SIGSEGV, and
-// the supervisor performs them. Package patch finds them in executables and libraries. The processor can trap them by
+// the supervisor performs them. Package tracee finds them in executables and libraries. The processor can trap them by
 // itself (PR_SET_TSC), but in a virtual machine that more than doubles the cost of every stop. So it serves only for a
 // process that writes machine code by hand, which is how a script reads the counter.
 

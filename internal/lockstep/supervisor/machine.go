@@ -58,7 +58,7 @@ func (s *supervisor) describeMachine(t *thread) bool {
 		return t.answer(s.now / tick)
 	case unix.SYS_SYSINFO:
 		t.Store(t.Arg(0), unix.Sysinfo_t{
-			Uptime: s.now / int64(time.Second), Totalram: tracee.MemoryFile, Freeram: tracee.MemoryFile / 2, Unit: 1,
+			Uptime: s.now / int64(time.Second), Totalram: tracee.MachineMemory, Freeram: tracee.MachineMemory / 2, Unit: 1,
 		})
 	}
 	return t.answer(0)
@@ -161,8 +161,8 @@ func (s *supervisor) readLink(t *thread) bool {
 // machineFile is a rewritten file of /proc, which a process may read in several parts.
 type machineFile struct{ name, text string }
 
-func (s *supervisor) machine() tracee.MachineFiles {
-	return tracee.MachineFiles{
+func (s *supervisor) machine() tracee.Machine {
+	return tracee.Machine{
 		Booted: time.Unix(0, s.epoch), Uptime: time.Duration(s.now), Random: s.entropy, Inodes: s.inodes,
 		IsPaused: func(id int) bool {
 			t := s.findThread(id)

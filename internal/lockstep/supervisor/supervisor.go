@@ -72,7 +72,7 @@ type supervisor struct {
 	network   network
 	files     fileTimes
 	refusals  refusals
-	inodes    map[string]string // see [tracee.MachineFiles]
+	inodes    map[string]string // see [tracee.Machine]
 
 	// These are reused by each choice.
 	runnable []*thread

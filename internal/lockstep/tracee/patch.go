@@ -38,7 +38,8 @@ type Targets struct {
 	IsOwn bool
 }
 
-// ReadProgram examines the contents of a file. A file that cannot be parsed needs no edits, because it may run nevertheless.
+// ReadProgram examines the contents of a file. A file that cannot be parsed needs no edits, because it may run
+// nevertheless.
 func ReadProgram(contents []byte, targets Targets) Program {
 	parsed, err := elf.NewFile(bytes.NewReader(contents))
 	if err != nil {

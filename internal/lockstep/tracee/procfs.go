@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// MemoryFile is the size of the memory that programs see, in bytes. Half of it is free.
-	MemoryFile = 8 << 30
+	// MachineMemory is the size of the memory that programs see, in bytes. Half of it is free.
+	MachineMemory = 8 << 30
 	// ResidentMemory is what each process is said to use of it.
 	ResidentMemory = 16 << 20
 	// CyclesPerNanosecond is the speed of the processor's cycle counter.
 	CyclesPerNanosecond = 3
 )
 
-// MachineFiles is what the files show instead of the real machine.
-type MachineFiles struct {
+// Machine is what the files show instead of the real machine.
+type Machine struct {
 	Booted time.Time
 	Uptime time.Duration
 	// IsPaused reports whether a signal has stopped the process of a thread.
@@ -50,11 +50,11 @@ var fixed = map[string]string{
 	"io":        "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n",
 	"boot_id":   "00000000-0000-4000-8000-000000000000\n",
 	"meminfo": fmt.Sprintf("MemTotal: %d kB\nMemFree: %d kB\nMemAvailable: %[2]d kB\nBuffers: 0 kB\nCached: 0 kB\n"+
-		"SwapTotal: 0 kB\nSwapFree: 0 kB\n", MemoryFile>>10, MemoryFile>>11),
+		"SwapTotal: 0 kB\nSwapFree: 0 kB\n", MachineMemory>>10, MachineMemory>>11),
 }
 
 // Text returns the text of a file below /proc, and reports false if the real one can be used.
-func (m MachineFiles) Text(name string, real io.Reader) (text string, isRewritten bool) {
+func (m Machine) Text(name string, real io.Reader) (text string, isRewritten bool) {
 	read := func() string {
 		text, _ := io.ReadAll(io.LimitReader(real, 32<<10)) // the file of a process that has ended is empty
 		return string(text)
@@ -103,7 +103,7 @@ func firstProcessor(text string) string {
 }
 
 // state returns the letter for the state of a thread whose real state is known.
-func (m MachineFiles) state(thread, real string) string {
+func (m Machine) state(thread, real string) string {
 	id, _ := strconv.Atoi(thread) // no thread has the ID 0
 	switch {
 	case real == "Z" || real == "X":
@@ -115,7 +115,7 @@ func (m MachineFiles) state(thread, real string) string {
 }
 
 // stat rewrites the file of proc_pid_stat(5).
-func (m MachineFiles) stat(text string) string {
+func (m Machine) stat(text string) string {
 	const firstCounter, threads = 6, 17 // among the fields after the name
 	end := strings.LastIndex(text, ") ")
 	if end < 0 {
@@ -135,7 +135,7 @@ func (m MachineFiles) stat(text string) string {
 }
 
 // status rewrites the file of proc_pid_status(5).
-func (m MachineFiles) status(text string) string {
+func (m Machine) status(text string) string {
 	_, id, _ := strings.Cut(text, "\nPid:\t")
 	id, _, _ = strings.Cut(id, "\n")
 	var steady strings.Builder
@@ -166,7 +166,7 @@ func withoutLines(text string, prefixes ...string) string {
 
 // listeners rewrites the table of proc_net_tcp(5). It keeps the listening sockets, by which an agent finds the servers
 // among the processes of a node, and sorts them, because the kernel's order is random.
-func (m MachineFiles) listeners(real io.Reader) string {
+func (m Machine) listeners(real io.Reader) string {
 	const local, remote, state, user, inode, listening = 1, 2, 3, 7, 9, "0A"
 	lines := bufio.NewScanner(real) // one read returns only about 27 lines
 	lines.Scan()
@@ -188,7 +188,7 @@ func (m MachineFiles) listeners(real io.Reader) string {
 }
 
 // Link rewrites the target of a link in /proc/PID/fd.
-func (m MachineFiles) Link(target string) string {
+func (m Machine) Link(target string) string {
 	kind, inode, _ := strings.Cut(strings.TrimSuffix(target, "]"), ":[")
 	if kind != "socket" && kind != "pipe" {
 		return target
@@ -197,7 +197,7 @@ func (m MachineFiles) Link(target string) string {
 }
 
 // Inode replaces a number that the kernel counts for the whole machine, so that even its length differs between runs.
-func (m MachineFiles) Inode(real string) string {
+func (m Machine) Inode(real string) string {
 	const first = 10000
 	if m.Inodes[real] == "" {
 		m.Inodes[real] = strconv.Itoa(first + len(m.Inodes))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var machine = MachineFiles{
+var machine = Machine{
 	IsPaused: func(thread int) bool { return thread == 7 }, Random: rand.New(rand.NewPCG(1, 1)),
 	Inodes: make(map[string]string),
 }

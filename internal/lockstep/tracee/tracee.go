@@ -1,6 +1,8 @@
 //go:build linux && amd64
 
 // Package tracee reads and changes a thread that has stopped under ptrace(2): its registers, its memory and its status.
+// It also has what a supervisor puts into a traced program: edits of its code, a page with virtual time, and the files
+// of /proc.
 //
 // All calls must come from the thread of the tracer. They bypass Go's scheduler, because a supervisor makes hundreds of
 // thousands of them in a second. Most report no error: they fail only for a thread that is being killed, which the

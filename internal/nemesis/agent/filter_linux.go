@@ -31,7 +31,7 @@ const filterPriority = -300 // before connection tracking (-200), so that establ
 // A peer cannot attribute an address that is new, or that several hosts have. So the sender drops what it sends from
 // such an address to a cut peer.
 //
-// If the filter's socket cannot own the table (see package tables), the addresses in the sets expire unless the agent
+// If the filter's socket cannot own the table (see package packets), the addresses in the sets expire unless the agent
 // renews them. So a partition ends even if the guardian is killed together with the agent.
 type filter struct {
 	node      string

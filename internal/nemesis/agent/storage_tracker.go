@@ -51,7 +51,8 @@ type storageTracker struct {
 	reads    readWatch
 }
 
-// newStorageTracker returns the tracker of a process that is about to start for the first time. root is the directory of its node.
+// newStorageTracker returns the tracker of a process that is about to start for the first time. root is the directory
+// of its node.
 func newStorageTracker(root string, spec clusters.Process) *storageTracker {
 	root = resolve(root)
 	t := &storageTracker{

@@ -97,7 +97,9 @@ func (f faults) add(ctx context.Context, p schedule.Planned) ([]string, error) {
 	if p.Params["as"] == catalog.AsVoter {
 		as = faultspec.Voter
 	}
-	return wait.ForEachLine(p.Nodes, func(node string) (string, error) { return f.members.Add(ctx, node, as, requestOf(p)) })
+	return wait.ForEachLine(p.Nodes, func(node string) (string, error) {
+		return f.members.Add(ctx, node, as, requestOf(p))
+	})
 }
 
 func (f faults) transfer(ctx context.Context, p schedule.Planned) ([]string, error) {

@@ -1,3 +1,5 @@
+// Package declared has what a system file states about its system, as far as runs and checkers need it too. It is plain
+// data, so that they need not import the package that reads the file.
 package declared
 
 // This file defines the keys of a system file that say how its Raft behaves. The file, the phases of a run and the

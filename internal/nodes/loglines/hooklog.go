@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// HookVariable names the environment variable that tells a node which causes the test treats as known. Its value is a list
-// separated by commas.
+// HookVariable names the environment variable that tells a node which causes the test treats as known. Its value is a
+// list separated by commas.
 const HookVariable = "_CAPSIZE_CAUSES"
 
 // Sighting says that a node has met the cause of an open bug.

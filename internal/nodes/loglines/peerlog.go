@@ -59,7 +59,8 @@ func (m PeerMessage) Append(record []byte) []byte {
 	return append(record, '\n')
 }
 
-// LoadPeerMessages reads the log in a run directory. It treats a missing file as empty, because no verdict depends on it.
+// LoadPeerMessages reads the log in a run directory. It treats a missing file as empty, because no verdict depends on
+// it.
 func LoadPeerMessages(dir string) (PeerMembers, []PeerMessage) {
 	if dir == "" {
 		return nil, nil

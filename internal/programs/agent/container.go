@@ -33,9 +33,9 @@ const (
 	notStarted   = 127         // the exit status, as in a shell
 )
 
-// serveSSH serves one SSH connection until it ends or falls silent: programs, SFTP and TCP connections. It authenticates
-// nobody, because it listens nowhere, and whoever has started it can run any program in the container anyway. The
-// caller must exit afterwards, which closes the input of the programs.
+// serveSSH serves one SSH connection until it ends or falls silent: programs, SFTP and TCP connections. It
+// authenticates nobody, because it listens nowhere, and whoever has started it can run any program in the container
+// anyway. The caller must exit afterwards, which closes the input of the programs.
 func serveSSH(in io.Reader, out io.Writer) error {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a write returns the error instead
 	_, key, err := ed25519.GenerateKey(nil)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
@@ -55,12 +55,12 @@ func TestANodeThatReturnsMustCatchUpAndVote(t *testing.T) {
 		"n3 no longer serves reads as a follower": {
 			Want: "invalid the node n3 serves no read in an idle cluster",
 			Setup: func(c *probetest.Cluster) {
-				c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
+				c.Env.Followers.Update(func(f *clientloop.Followers) { f.ServeReads = true })
 				c.Fail(errors.New("sealed"), func(r *probetest.Request) bool { return r.Kind == "get" && r.Node == "n3" })
 			},
 		},
 		"no node reads an unused key": {Want: "valid", Setup: func(c *probetest.Cluster) {
-			c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
+			c.Env.Followers.Update(func(f *clientloop.Followers) { f.ServeReads = true })
 			c.Fail(errors.New("no such key"), func(r *probetest.Request) bool { return r.Kind == "get" })
 		}},
 		"transfers hang": {Want: "valid", Setup: func(c *probetest.Cluster) {

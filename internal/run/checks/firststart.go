@@ -56,7 +56,9 @@ type FirstStart struct {
 }
 
 // Start is like [launch.Starter.Start] for a schedule with faults during the start. The history must have begun.
-func (c *FirstStart) Start(ctx context.Context, launcher launch.Launcher, steps []schedule.Step, nemesis StartNemesis) error {
+func (c *FirstStart) Start(
+	ctx context.Context, launcher launch.Launcher, steps []schedule.Step, nemesis StartNemesis,
+) error {
 	for _, step := range lists.Filter(steps, schedule.StartSteps.Has) {
 		c.FaultTime += step.At + step.Duration
 	}
@@ -64,7 +66,7 @@ func (c *FirstStart) Start(ctx context.Context, launcher launch.Launcher, steps 
 		// The faults count twice, because a node that doubles its pauses may wait as long again after them.
 		c.Starter.Limit = max(c.ReadyLimit, c.DemandLimit()) + 2*c.FaultTime
 	}
-	written := NewSharedWrites(c.Env, "capsize-start-")
+	written := newSharedWrites(c.Env, "capsize-start-")
 	err := c.form(ctx, lateLauncher{launcher, c, nemesis}, steps, written)
 	_, nodesHaveFailed := errors.AsType[*launch.NodeError](err)
 	if ctx.Err() == nil && (err == nil || nodesHaveFailed) {

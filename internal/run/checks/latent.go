@@ -27,8 +27,8 @@ var readsAgain = demands.Demand{
 	Excuses: demands.NeedsEveryNode,
 }
 
-// CheckAfterIdling demands that every node catches up after healing although nobody writes, because the next write could
-// repair a node that is stuck.
+// CheckAfterIdling demands that every node catches up after healing although nobody writes, because the next write
+// could repair a node that is stuck.
 func CheckAfterIdling(ctx context.Context, s *disturb.Session) bool {
 	// With several Raft groups, the followers of an idle group may lag until it is written to.
 	if s.Can.State == nil || s.Groups.Count > 1 {
@@ -37,8 +37,8 @@ func CheckAfterIdling(ctx context.Context, s *disturb.Session) bool {
 	return s.DemandIdleCatchUp(ctx, "after all faults were healed", s.Nodes...)
 }
 
-// BeginLatent announces the search for latent damage. It reports false if the search is impossible, because it is unknown
-// which nodes are a quorum.
+// BeginLatent announces the search for latent damage. It reports false if the search is impossible, because it is
+// unknown which nodes are a quorum.
 func BeginLatent(ctx context.Context, s *disturb.Session) bool {
 	if !s.NeedAllToVote(ctx, "--probe-faults had no effect") {
 		return false

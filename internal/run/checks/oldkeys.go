@@ -50,7 +50,9 @@ func (c *OldKeys) Run(ctx context.Context) {
 }
 
 // read performs the reads of the keys that the final reads have not made on every node.
-func (c *OldKeys) read(ctx context.Context, workload rolling.Workload, keys []UsedKey, readers []string) finalreads.Round {
+func (c *OldKeys) read(
+	ctx context.Context, workload rolling.Workload, keys []UsedKey, readers []string,
+) finalreads.Round {
 	isAnswered := make(map[readID]bool)
 	for _, read := range c.Reads.Answered {
 		isAnswered[idOf(read)] = true

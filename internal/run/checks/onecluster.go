@@ -52,7 +52,7 @@ type OneCluster struct {
 // demand was not met.
 func (c OneCluster) Run(ctx context.Context) bool {
 	nodes := c.Observer.EmptyNodes()
-	if len(nodes) > 0 && !NewSharedWrites(c.Env, "capsize-empty-").DemandShared(ctx) {
+	if len(nodes) > 0 && !newSharedWrites(c.Env, "capsize-empty-").DemandShared(ctx) {
 		return false
 	}
 	if c.StartWasDisturbed {
@@ -103,7 +103,8 @@ func (c OneCluster) demandVote(ctx context.Context, node string) bool {
 	return c.Demands.WriteWithout(ctx, probe.WriteNeeding, node, others[len(others)-spare:]...)
 }
 
-// SharedWrites gives each node a key of its own to write. If the nodes are one cluster, all of them can read all these keys.
+// SharedWrites gives each node a key of its own to write. If the nodes are one cluster, all of them can read all these
+// keys.
 type SharedWrites struct {
 	*probe.Env
 	prefix string
@@ -111,8 +112,8 @@ type SharedWrites struct {
 	written sync.Map
 }
 
-// NewSharedWrites returns writes whose keys begin with a prefix.
-func NewSharedWrites(env *probe.Env, prefix string) *SharedWrites {
+// newSharedWrites returns writes whose keys begin with a prefix.
+func newSharedWrites(env *probe.Env, prefix string) *SharedWrites {
 	return &SharedWrites{Env: env, prefix: prefix}
 }
 

@@ -47,7 +47,7 @@ func n3Lags(c *probetest.Cluster) {
 }
 
 func TestTheNodesMustHaveEachOthersWrites(t *testing.T) {
-	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) { NewSharedWrites(c.Env, "key-").DemandShared(ctx) }, map[string]probetest.Case{
+	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) { newSharedWrites(c.Env, "key-").DemandShared(ctx) }, map[string]probetest.Case{
 		"n3 refuses requests": {Want: "valid", Setup: func(c *probetest.Cluster) {
 			c.Fail(new(histories.NotLeader), func(r *probetest.Request) bool { return r.Node == "n3" })
 		}},

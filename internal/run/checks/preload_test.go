@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
@@ -22,7 +22,7 @@ func isHit(r *probetest.Request) bool {
 func TestEveryPreloadedValueIsReadOnEveryNode(t *testing.T) {
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Preload = probe.Preload{Keys: 1000, ValueSize: 100, Limit: time.Minute}
-		c.Env.Followers.Update(func(f *leaders.Followers) { f.ServeReads = true })
+		c.Env.Followers.Update(func(f *clientloop.Followers) { f.ServeReads = true })
 		check := Preload{Env: c.Env, Answers: &followers.Check{Env: c.Env, Members: members.New(c.Env)}}
 		if err := check.Write(ctx); err != nil {
 			c.Env.Say("%v", err)

@@ -9,8 +9,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// UsedKeys remembers what became of the updates of each key, so that the end of a run can return to keys that the workload
-// has replaced long ago. The zero value is empty. It is safe for concurrent use.
+// UsedKeys remembers what became of the updates of each key, so that the end of a run can return to keys that the
+// workload has replaced long ago. The zero value is empty. It is safe for concurrent use.
 type UsedKeys struct {
 	mu sync.Mutex
 	// all holds the keys in the order of their first use.

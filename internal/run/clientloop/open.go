@@ -1,6 +1,6 @@
 package clientloop
 
-// This file holds the open clients of a system, one for each node.
+// This file has the open clients of a system, one for each node.
 
 import (
 	"context"

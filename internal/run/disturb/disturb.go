@@ -1,4 +1,5 @@
-// Package disturb lets a check take nodes of the healed cluster away, move its leader and change its voters.
+// Package disturb lets a check take nodes of the healed cluster away, move its leader and change its voters. It
+// also injects the faults that a system's own file describes.
 //
 // A schedule does such things too, but under load, and its next fault or write often repairs what the previous fault
 // has damaged. A [Session] takes one step at a time and runs no workload, so a check knows exactly what the cluster

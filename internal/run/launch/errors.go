@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 )
 
@@ -49,11 +49,11 @@ func (s *Starter) lastError(node string) error {
 // insteadOfRedirect returns the error for a start that took too long. If err is only a follower's redirect, the answer
 // of the node that leads says more.
 func (s *Starter) insteadOfRedirect(err error) error {
-	if !leaders.IsRedirect(err) {
+	if !clientloop.IsRedirect(err) {
 		return err
 	}
 	for _, node := range slices.Sorted(slices.Values(s.Nodes)) {
-		if last := s.lastError(node); last != nil && !leaders.IsRedirect(last) {
+		if last := s.lastError(node); last != nil && !clientloop.IsRedirect(last) {
 			return notServing(node, last, context.DeadlineExceeded)
 		}
 	}

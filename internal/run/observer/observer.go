@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -42,7 +42,7 @@ type Observer struct {
 	// Leaders holds the leader of each Raft group, according to the statuses.
 	Leaders schedule.Leadership
 	// Inferred holds the leader according to logs and answers. It counts only if the nodes have no status.
-	Inferred leaders.Inferred
+	Inferred clientloop.Inferred
 	// Crashes grows whenever a fault ends a process, and again when that fault is healed.
 	Crashes atomic.Int64
 	// ClockChanged is set once a fault has begun to change the clock of a node.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/run/checks"
-	"github.com/capsize-raft/capsize/internal/run/checks/limits"
 	"github.com/capsize-raft/capsize/internal/run/disturb"
 )
 
@@ -74,7 +73,7 @@ func (r *Run) checks() []check {
 				checks.ReadFromEachLeader,
 				checks.ReadAfterRestart,
 				checks.FewVoters,
-				limits.Check,
+				checks.Limits,
 			),
 
 			// This may wait for the next polls, so it comes after the faults, whose times a saved test must keep.

@@ -20,7 +20,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/checks"
-	"github.com/capsize-raft/capsize/internal/run/checks/emergency"
 	"github.com/capsize-raft/capsize/internal/run/checks/finalreads"
 	"github.com/capsize-raft/capsize/internal/run/checks/followers"
 	"github.com/capsize-raft/capsize/internal/run/checks/lostchanges"
@@ -68,7 +67,7 @@ type Run struct {
 
 	FirstStart *checks.FirstStart
 	Members    *members.Check
-	Emergency  *emergency.Check
+	Emergency  *checks.Emergency
 
 	cluster Cluster
 	clients *traffic.Clients
@@ -98,7 +97,7 @@ func New(config probe.Config, cluster Cluster) *Run {
 	r.followers = &followers.Check{Env: env, Members: r.Members}
 	r.Starter = launch.New(r.followers)
 	r.FirstStart = &checks.FirstStart{Env: env, Starter: r.Starter}
-	r.Emergency = &emergency.Check{Env: env, Members: r.Members, Starter: r.Starter}
+	r.Emergency = &checks.Emergency{Env: env, Members: r.Members, Starter: r.Starter}
 	r.groups = &checks.Groups{Env: env}
 	r.preload = checks.Preload{Env: env, Answers: r.followers}
 	r.replicas = &replicas.Check{Env: env, Members: r.Members}

@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/checks"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/script/moves"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -37,7 +36,7 @@ func (r *Run) playScript(ctx, working context.Context) error {
 	}
 	// A script reads mostly at leaders, so its answers would suggest that every node always serves.
 	guess := r.Env.Followers.Get()
-	defer r.Env.Followers.Update(func(f *leaders.Followers) { *f = guess })
+	defer r.Env.Followers.Update(func(f *clientloop.Followers) { *f = guess })
 	callers := r.Env.Loop.NewCallers()
 	defer callers.Close(r.Env.Nodes...)
 	scene := r.forScript(script, callers)

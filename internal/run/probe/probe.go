@@ -19,10 +19,9 @@
 //
 // # Adding a check
 //
-// A check is one package in internal/run/checks, and then applies to every kind of run. Package fewvoters is an
-// example.
+// A check is one file in internal/run/checks, and then applies to every kind of run. fewvoters.go is an example.
 //
-//  1. Write the package. Its comment says what it checks, which bug that catches, and which correct behaviour it must
+//  1. Write the file. Its comment says what it checks, which bug that catches, and which correct behaviour it must
 //     not accuse. If it needs faults, it gets a disturb.Session instead of an Env. Declare each demand as a
 //     demands.Demand, whose key is a string literal. If an unmet demand may be harmless, return [Undecided] with the
 //     ground of the excuse. Pass any other answer that looks like a violation, and that the check drops, to
@@ -55,7 +54,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/run/observer"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -107,7 +105,7 @@ type Env struct {
 	// IsScripted is true once a script has replaced the workload.
 	IsScripted bool
 	// Followers holds the current guess about how a healthy follower answers.
-	Followers leaders.Guess
+	Followers clientloop.Guess
 	// InitialLearners are the nodes that did not become voters during the start.
 	InitialLearners []string
 	// Generation counts how often the cluster has been restored or rebuilt.

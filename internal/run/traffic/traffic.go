@@ -16,7 +16,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/startup"
 	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/workloads/load"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -168,7 +167,7 @@ func (c *Clients) opener() clientloop.Open {
 	if c.Client != nil {
 		return c.Client
 	}
-	router := &leaders.Router{
+	router := &clientloop.Router{
 		Followers: &c.Followers, Nodes: c.Nodes, Leader: &c.Observer.Inferred,
 		SeveralGroups: max(c.Groups.Count, c.Can.Groups) > 1,
 	}
@@ -182,7 +181,7 @@ func (c *Clients) opener() clientloop.Open {
 // adapterClient is the [clientloop.Client] of a system with an adapter.
 type adapterClient struct {
 	run    *Clients
-	router *leaders.Router
+	router *clientloop.Router
 	open   clientloop.OpenClients
 	// startWasSlow is true if a client program has started slowly since the current request began.
 	startWasSlow bool

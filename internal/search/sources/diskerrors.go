@@ -1,6 +1,6 @@
 package sources
 
-// This file is the source of the tests in which a single operation of a disk fails. It lets the operations of
+// This file has the source of the tests in which a single operation of a disk fails. It lets the operations of
 // each procedure of Raft fail one after the other, because each of them has its own code for the error.
 //
 // A series is the tests for one procedure and one kind of operation, such as the first, second and third fsync of a

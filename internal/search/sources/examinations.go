@@ -1,6 +1,6 @@
 package sources
 
-// This file is the source of the tests that examine a node right after a procedure or a disk error, before a
+// This file has the source of the tests that examine a node right after a procedure or a disk error, before a
 // write or a restart can repair it.
 
 import (
@@ -57,8 +57,8 @@ func (s script) rank() int {
 	return len(urgent)
 }
 
-// NewExaminations returns the source of a calibrated search. A shard has only some of the scripts. In a series of searches, those
-// that have waited longest come first.
+// NewExaminations returns the source of a calibrated search. A shard has only some of the scripts. In a series of
+// searches, those that have waited longest come first.
 func NewExaminations(of *subject.Subject) *Examinations {
 	s := &Examinations{subject: of}
 	if of.OnlyRules != nil || !of.HasScripts() {

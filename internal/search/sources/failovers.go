@@ -1,6 +1,6 @@
 package sources
 
-// This file is the source of the tests that go through many elections of a bare majority. A system whose
+// This file has the source of the tests that go through many elections of a bare majority. A system whose
 // timeouts are not random enough may lose only one such election in twenty, and other tests have too few of them.
 
 import (

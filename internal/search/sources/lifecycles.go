@@ -1,6 +1,6 @@
 package sources
 
-// This file is the source of the tests for the promises in the key "survives" of a system file, such as a
+// This file has the source of the tests for the promises in the key "survives" of a system file, such as a
 // node that starts late or without its data.
 
 import (

@@ -35,7 +35,8 @@ const (
 	// The election time of a script is multiplied by a factor in this range, because it comes from a measurement that
 	// has about this error.
 	minElectionFactor, maxElectionFactor = 0.8, 1.5
-	// [nearbyTest.Similar] draws a deviation from this range. It then multiplies or divides each time by at most 1+deviation.
+	// [nearbyTest.Similar] draws a deviation from this range. It then multiplies or divides each time by at most
+	// 1+deviation.
 	minDeviation, maxDeviation = 0.01, 0.5
 )
 
@@ -131,8 +132,8 @@ func (t nearbyTest) stretchedTimes(start time.Duration, factor func() float64) m
 	return moved
 }
 
-// addRound appends the steps of the original after the time limit of t, at the times of [nearbyTest.stretchedTimes], and
-// moves the time limit to the end of that round.
+// addRound appends the steps of the original after the time limit of t, at the times of [nearbyTest.stretchedTimes],
+// and moves the time limit to the end of that round.
 func (t *nearbyTest) addRound(original nearbyTest, factor func() float64) {
 	moved := original.stretchedTimes(t.TimeLimit, factor)
 	for _, step := range original.Faults.Steps {

@@ -1,6 +1,6 @@
 package sources
 
-// This file is the source that plays the rules of Raft again. The checklist plays each rule once, mostly with
+// This file has the source that plays the rules of Raft again. The checklist plays each rule once, mostly with
 // the default settings. Some bugs need other settings, or other habits, which are the settings that choose among
 // correct implementations, such as the way to confirm reads.
 
@@ -17,8 +17,8 @@ import (
 // but changing it gives every seed another test.
 const randomStream = 100
 
-// Repetitions repeats the rules that have held, in turn. It skips the others, because a rule that has failed has shown its
-// finding already, and one that was not reached probably does not suit the system.
+// Repetitions repeats the rules that have held, in turn. It skips the others, because a rule that has failed has shown
+// its finding already, and one that was not reached probably does not suit the system.
 type Repetitions struct {
 	subject *subject.Subject
 	// held has the rules in the order in which they are to be repeated.

@@ -1,9 +1,10 @@
-// Package sources defines what a kind of test offers to a search. Each subpackage is one such source.
+// Package sources defines what a kind of test offers to a search. Each further file has one such source, and
+// a large source has a subpackage.
 //
 // A source chooses tests and learns from their outcomes, but it runs nothing and does not decide when its turn comes.
 // The search calls its methods under one lock, so a source needs none, and its tests need no cluster.
 //
-// To add a source, write a subpackage with a type that implements [Source], like package lifecycles. Let its seeds
+// To add a source, write a file with a type that implements [Source], like [Lifecycles]. Let its seeds
 // depend on the shard, and keep them apart from those of other sources, because they name the runs. Test it with
 // package subjecttest. Then give it a turn in internal/search/turns.go, with a comment that gives the reason for its
 // share.

@@ -1,6 +1,6 @@
 package sources
 
-// This file is the source of the tests that differ from a given one only in their seeds and in the times of
+// This file has the source of the tests that differ from a given one only in their seeds and in the times of
 // their faults. It needs no calibration, because that test has all its values.
 
 import (
@@ -61,9 +61,9 @@ func (s *Variants) Next() (*trial.Test, error) {
 // Observe counts every test, and learns nothing from it, because each variant is made from the original.
 func (s *Variants) Observe(*trial.Outcome) Use { return Count }
 
-// VariantOf returns the next variant of a test. With keepsSeed, the variant has the seed of the original, and only slightly
-// different times, provided that the original has faults. If the variant would be an invalid plan, Of returns the
-// original with new seeds.
+// VariantOf returns the next variant of a test. With keepsSeed, the variant has the seed of the original, and only
+// slightly different times, provided that the original has faults. If the variant would be an invalid plan, Of returns
+// the original with new seeds.
 func VariantOf(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Test {
 	seed := s.NextSeed()
 	fallback := trial.Test{Plan: original.Plan, Faults: original.Faults, Role: trial.Drawn}

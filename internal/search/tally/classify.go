@@ -137,7 +137,9 @@ var routineExcuses = []string{
 // describeUnproven returns the reason of a verdict for a result that may be a violation. It quotes a finding if the
 // excuse of that finding tells the user how to decide it.
 func describeUnproven(result checkers.Result) string {
-	advising := []string{grounds.UncheckedIndexes, grounds.UnknownVoters, grounds.UnknownQuorum, grounds.UnprovenObservation}
+	advising := []string{
+		grounds.UncheckedIndexes, grounds.UnknownVoters, grounds.UnknownQuorum, grounds.UnprovenObservation,
+	}
 	for _, f := range result.Findings() {
 		if slices.ContainsFunc(advising, f.IsExcusedBy) {
 			text := strings.TrimSuffix(words.OneLine(f.Text), ".")

@@ -35,8 +35,8 @@ type RecordComparison struct {
 	Text string
 }
 
-// CompareRecords compares first, the record of a failed run, with again, that of its repetition in a new process. failedAgain
-// says whether the repetition has failed too.
+// CompareRecords compares first, the record of a failed run, with again, that of its repetition in a new process.
+// failedAgain says whether the repetition has failed too.
 func CompareRecords(first, again Record, failedAgain bool) RecordComparison {
 	at := FirstDifference(first, again)
 	switch {
@@ -54,8 +54,8 @@ func CompareRecords(first, again Record, failedAgain bool) RecordComparison {
 		outcome = "failed too"
 	}
 	firstLine, againLine := excerptsAtDifference(first.line(at), again.line(at))
-	return RecordComparison{Text: fmt.Sprintf("a new process gave another history and %s, so the command may need several "+
-		"tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, firstLine, againLine)}
+	return RecordComparison{Text: fmt.Sprintf("a new process gave another history and %s, so the command may need "+
+		"several tries; they differ from event %d on:\n  first: %s\n  again: %s", outcome, at, firstLine, againLine)}
 }
 
 // FirstDifference returns the index of the first event in which two records differ, or -1 if they are equal.

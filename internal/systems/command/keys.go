@@ -6,8 +6,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
-// This file has the groups of the keys at the top level of a system file. The comment of each field is written for users,
-// because "checker schema" shows it as the description of the key.
+// This file has the groups of the keys at the top level of a system file. The comment of each field is written for
+// users, because "checker schema" shows it as the description of the key.
 
 // ProgramKeys say how the program of a node is built, and what it needs on its host.
 type ProgramKeys struct {

@@ -1,6 +1,6 @@
 package library
 
-// This file tests dragonboat, a Raft library that runs many Raft groups in one process.
+// This file describes dragonboat, a Raft library that runs many Raft groups in one process.
 
 import (
 	_ "embed"

@@ -1,6 +1,6 @@
 package library
 
-// This file tests go.etcd.io/raft, the Raft library of etcd.
+// This file describes go.etcd.io/raft, the Raft library of etcd.
 
 import (
 	_ "embed"

@@ -1,6 +1,6 @@
 package library
 
-// This file tests the Raft library hashicorp/raft.
+// This file describes the Raft library hashicorp/raft.
 
 import (
 	_ "embed"

@@ -8,8 +8,9 @@ type nodeLimits struct {
 	KeyBytes, ValueBytes, Operations, RangeItems, BatchBytes, Sessions int
 }
 
-// RequestLimits returns the limits of the reference node. They repeat its constants, so that a change of one is noticed.
-func RequestLimits() nodeLimits {
+// requestLimits returns the limits of the reference node. They repeat its constants, so that a change of one is
+// noticed.
+func requestLimits() nodeLimits {
 	return nodeLimits{
 		KeyBytes: 512, ValueBytes: 64 << 10, Operations: 128, RangeItems: 4096, BatchBytes: 4 << 20, Sessions: 1 << 17,
 	}

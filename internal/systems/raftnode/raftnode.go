@@ -273,7 +273,7 @@ func (s *System) Capabilities() systems.Capabilities {
 
 // limits returns the limits of the node, of which the flag --sessions lowers one.
 func (s *System) limits() systems.Limits {
-	limits := systems.Limits(RequestLimits())
+	limits := systems.Limits(requestLimits())
 	most := limits.Sessions
 	for _, flag := range s.options.Flags {
 		var sessions int

@@ -1,6 +1,6 @@
 package raftnode
 
-// This file is the client of the reference node. It turns the operations of all workloads into commands of the
+// This file has the client of the reference node. It turns the operations of all workloads into commands of the
 // node's state machine. A [Transport] delivers them.
 
 import (
@@ -24,8 +24,8 @@ type Transport interface {
 	Changes(ctx context.Context, from, to string, after int64) (changes []kv.Change, upTo int64, err error)
 }
 
-// Requester is the client of one process, and is not safe for concurrent use. Its session and sequence numbers make sure
-// that a command is applied once, however many times it is sent.
+// Requester is the client of one process, and is not safe for concurrent use. Its session and sequence numbers make
+// sure that a command is applied once, however many times it is sent.
 type Requester struct {
 	Transport Transport
 	Session
@@ -127,7 +127,9 @@ func (c *Requester) Delete(ctx context.Context, key string) (histories.Reply, er
 }
 
 // CompareAndSwap replaces a key's value if it is the expected one.
-func (c *Requester) CompareAndSwap(ctx context.Context, key string, expected, replacement int64) (histories.Reply, error) {
+func (c *Requester) CompareAndSwap(
+	ctx context.Context, key string, expected, replacement int64,
+) (histories.Reply, error) {
 	return c.change(ctx, kv.Command{Op: kv.CompareAndSwap, Key: key,
 		Expected: kv.ValueIs(payload.Encode(ctx, expected)), Value: payload.Encode(ctx, replacement)})
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/virtual/observed"
 )
 
-// MessageLog returns the text of a [loglines.PeerFile]. origin is the time 0 of the history, as a time of the messages, and
-// nodeOf returns the node of a process. It returns nil if two nodes have the same ID, as in different Raft groups.
+// MessageLog returns the text of a [loglines.PeerFile]. origin is the time 0 of the history, as a time of the messages,
+// and nodeOf returns the node of a process. It returns nil if two nodes have the same ID, as in different Raft groups.
 func MessageLog(messages []*observed.Message, origin int64, nodeOf func(process any) string) []byte {
 	nodes := make(map[observed.ID]string)
 	members := make(loglines.PeerMembers)

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// CopyPrefix precedes the import paths of the copies. It is below Capsize's module, so that the main package may import the
-// simulator.
+// CopyPrefix precedes the import paths of the copies. It is below Capsize's module, so that the main package may import
+// the simulator.
 const CopyPrefix = "github.com/capsize-raft/capsize/simulated/"
 
 // RenamedMain is the name of the function main in the copy.

@@ -187,7 +187,8 @@ func (p *processes) AwaitServing(ctx context.Context, node string) error {
 		err = fmt.Errorf("%s does not serve: it was restarted, and has ended: %w", node, faultspec.ErrEnded)
 		return &faultspec.StallError{Pending: p.t.Nodes, Err: err}
 	case ctx.Err() != nil:
-		return &faultspec.StallError{Pending: p.t.Nodes, Err: fmt.Errorf("%s does not serve yet after its restart: %w", node, err)}
+		err = fmt.Errorf("%s does not serve yet after its restart: %w", node, err)
+		return &faultspec.StallError{Pending: p.t.Nodes, Err: err}
 	}
 	err = fmt.Errorf("%s does not serve, %s after its restart (%s): %w",
 		node, p.t.ReadyLimit, faultspec.ReadyLimitKey, err)

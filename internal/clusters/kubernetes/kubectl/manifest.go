@@ -14,7 +14,7 @@ type Object = map[string]any
 const (
 	LabelOurs         = "capsize"
 	LabelRun          = "capsize.run"
-	AnnotationChecker = "capsize.checker" // the process that created it: see package owner
+	AnnotationChecker = "capsize.checker" // the process that created it: see remains.Owner
 )
 
 // User is the ID of the user and of the group in restricted containers.

@@ -83,7 +83,7 @@ func (c *Check) Run(ctx context.Context) bool {
 	if c.Recovery.ReadsAnswered {
 		c.Answered = reads
 	}
-	// If the workload can return to its keys, package oldkeys takes up what is left, and knows which keys have a value.
+	// If the workload can return to its keys, checks.OldKeys takes up what is left, and knows which keys have a value.
 	_, returnsToKeys := c.Workload.(rolling.Workload)
 	maps.DeleteFunc(round.Left, func(node string, _ []workloads.Op) bool {
 		return returnsToKeys || !slices.Contains(answering, node)

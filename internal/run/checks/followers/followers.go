@@ -15,8 +15,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
 	"github.com/capsize-raft/capsize/internal/run/checks/members"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/clock"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -49,10 +49,10 @@ func (c *Check) Grace(err error) time.Duration {
 	switch {
 	case !c.served.Load():
 		return 0
-	case leaders.IsRedirect(err), leaders.IsAnswer(err) && c.Followers.Get().Ambiguous:
+	case clientloop.IsRedirect(err), clientloop.IsAnswer(err) && c.Followers.Get().Ambiguous:
 		return refusalGrace
-	case leaders.IsAnswer(err) && !c.startHasEnded && 2*len(c.servers) <= len(c.Nodes):
-		return leaders.AmbiguousGrace
+	case clientloop.IsAnswer(err) && !c.startHasEnded && 2*len(c.servers) <= len(c.Nodes):
+		return clientloop.AmbiguousGrace
 	}
 	return 0
 }
@@ -69,7 +69,7 @@ func (c *Check) NoteReady(ctx context.Context, node string, client systems.KV, e
 		limited, cancel := context.WithTimeout(ctx, probe.MaxAnswerTimeout)
 		defer cancel()
 		readErr := c.Requests.Read(limited, client)
-		c.Followers.Update(func(guess *leaders.Followers) { guess.AmbiguousReads = leaders.IsAnswer(readErr) })
+		c.Followers.Update(func(guess *clientloop.Followers) { guess.AmbiguousReads = clientloop.IsAnswer(readErr) })
 	}
 }
 
@@ -87,10 +87,10 @@ func (c *Check) add(node string, err error) (firstAmbiguous bool) {
 		list = &c.servers
 	}
 	*list = append(probe.Except(*list, node), node)
-	if c.Followers.Get().Ambiguous || !leaders.IsAnswer(err) {
+	if c.Followers.Get().Ambiguous || !clientloop.IsAnswer(err) {
 		return false
 	}
-	c.Followers.Update(func(guess *leaders.Followers) { guess.Ambiguous = true })
+	c.Followers.Update(func(guess *clientloop.Followers) { guess.Ambiguous = true })
 	return true
 }
 
@@ -101,7 +101,7 @@ func (c *Check) EndStart() {
 	c.startHasEnded = true
 	c.guessedReads = c.Followers.Get().AmbiguousReads
 	refuse := len(c.servers) > 0 && len(c.refusers) >= len(c.servers)
-	c.Followers.Update(func(guess *leaders.Followers) { guess.Refuse = refuse })
+	c.Followers.Update(func(guess *clientloop.Followers) { guess.Refuse = refuse })
 }
 
 // OnlyServer returns the node that served last during the start if only the leader serves writes, and "" otherwise.
@@ -124,7 +124,7 @@ func (c *Check) MustServeReads(node string) bool {
 func (c *Check) Review(ctx context.Context) {
 	guess := &c.Followers
 	if guess.Get().AmbiguousReads && c.isFollowerHealthier(ctx, c.Recovery.Limit/2) {
-		guess.Update(func(f *leaders.Followers) { f.AmbiguousReads = false })
+		guess.Update(func(f *clientloop.Followers) { f.AmbiguousReads = false })
 	}
 	if c.guessedReads && !guess.Get().AmbiguousReads {
 		c.Note("the followers answered with errors only while they started, so such an answer no longer counts as healthy")
@@ -165,7 +165,7 @@ func (c *Check) readFromEach(ctx context.Context) (served, redirected int, failu
 		switch {
 		case err == nil:
 			served++
-		case leaders.IsRedirect(err):
+		case clientloop.IsRedirect(err):
 			redirected++
 		default:
 			failures[answers.UnmatchedStatus(err)] = true

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/nodes/answers"
-	"github.com/capsize-raft/capsize/internal/run/leaders"
+	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/internal/run/probe/probetest"
 )
 
@@ -14,7 +14,7 @@ func TestTheGuessIsWithdrawnOnlyIfOneFollowerIsHealthierThanAnother(t *testing.T
 	errFollower := answers.Error{Text: "500 ask another node", Unmatched: 500}
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		check := &Check{Env: c.Env, guessedReads: true}
-		c.Env.Followers.Update(func(f *leaders.Followers) { f.AmbiguousReads = true })
+		c.Env.Followers.Update(func(f *clientloop.Followers) { f.AmbiguousReads = true })
 		check.Review(ctx)
 	}, map[string]probetest.Case{
 		"all followers fail alike": {Want: "nothing$", Setup: func(c *probetest.Cluster) {

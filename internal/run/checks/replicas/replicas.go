@@ -262,7 +262,7 @@ func (o Operator) listVoters(ctx context.Context, group, node string) []string {
 }
 
 // writeToGroup asks each of the nodes once for a write to a group. The result is undecided if no key of the group is
-// known. It avoids the key that package groups has written, because a new write would hide the loss of that key.
+// known. It avoids the key that checks.Groups has written, because a new write would hide the loss of that key.
 func (o Operator) writeToGroup(ctx context.Context, group string, nodes []string) error {
 	const triesPerGroup = 40
 	for i := 0; o.Groups.OfKey != nil && i < triesPerGroup*o.Groups.Count; i++ {

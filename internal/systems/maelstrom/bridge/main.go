@@ -1,6 +1,6 @@
 package bridge
 
-// This file is the program maelstrom-bridge. It runs a node that speaks Maelstrom's protocol
+// This file has the main function of the program maelstrom-bridge. It runs a node that speaks Maelstrom's protocol
 // on standard input and output, and connects it to a network: see package internal/systems/maelstrom/bridge.
 //
 // The node's program replaces this one in the same process, so that signals and the exit status are

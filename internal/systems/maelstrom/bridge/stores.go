@@ -118,8 +118,8 @@ type operation struct {
 	create          bool // cas creates a missing key
 }
 
-// parseServiceRequest returns the operation of a request, or an error for the node. A missing field is null, as in Maelstrom:
-// JavaScript, for example, omits the field from of a cas if it is undefined.
+// parseServiceRequest returns the operation of a request, or an error for the node. A missing field is null, as in
+// Maelstrom: JavaScript, for example, omits the field from of a cas if it is undefined.
 func parseServiceRequest(r request) (operation, reply) {
 	op := operation{f: r.Type, create: r.Create}
 	type field struct {

@@ -1,6 +1,7 @@
-// Package radix sorts slices by integer keys in linear time. The checkers sort millions of elements by their times,
+package intkeys
+
+// This file sorts slices by integer keys in linear time. The checkers sort millions of elements by their times,
 // for which [slices.SortStableFunc] takes several times as long.
-package radix
 
 import (
 	"cmp"

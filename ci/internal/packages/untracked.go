@@ -1,9 +1,10 @@
-// Command untracked lists the packages whose tests may depend on something that Go's cache of results does not notice,
+package main
+
+// This file lists the packages whose tests may depend on something that Go's cache of results does not notice,
 // so that ci/test repeats them after any edit. It reads the output of "go list -json".
 //
 // The cache notices the files and the variables that a test reads, but only in its own process, and only while the test
 // functions run.
-package main
 
 import (
 	"encoding/json"
@@ -20,14 +21,14 @@ import (
 	"strings"
 )
 
-// listedPackage is described by "go help list".
-type listedPackage struct {
+// testedPackage is described by "go help list".
+type testedPackage struct {
 	ImportPath, Dir           string
 	TestGoFiles, XTestGoFiles []string
 	TestImports, XTestImports []string
 }
 
-func main() {
+func printUntracked() {
 	paths, err := untracked(os.Stdin)
 	if err != nil {
 		log.Fatal(err)
@@ -37,7 +38,7 @@ func main() {
 
 func untracked(list io.Reader) (paths []string, err error) {
 	for decoder := json.NewDecoder(list); decoder.More(); {
-		var p listedPackage
+		var p testedPackage
 		if err := decoder.Decode(&p); err != nil {
 			return nil, err
 		}
@@ -49,14 +50,14 @@ func untracked(list io.Reader) (paths []string, err error) {
 }
 
 // startsProcesses reports whether the tests import a package that is there to start programs.
-func (p *listedPackage) startsProcesses() bool {
+func (p *testedPackage) startsProcesses() bool {
 	return slices.ContainsFunc(slices.Concat(p.TestImports, p.XTestImports), func(imported string) bool {
 		return slices.Contains([]string{"exec", "child", "proctest"}, path.Base(imported))
 	})
 }
 
 // actsEarly reports whether a file may read something before the first test begins.
-func (p *listedPackage) actsEarly(name string) (acts bool) {
+func (p *testedPackage) actsEarly(name string) (acts bool) {
 	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
 	if err != nil {
 		return true // go test reports the error.

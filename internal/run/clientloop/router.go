@@ -1,4 +1,4 @@
-package leaders
+package clientloop
 
 import (
 	"cmp"
@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
-	"github.com/capsize-raft/capsize/internal/run/clientloop"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 )
@@ -34,7 +33,7 @@ var errTryNext = new(histories.NotLeader)
 // Perform delivers an operation of a client whose node is home. send performs it once.
 func (r *Router) Perform(
 	op workloads.Op, home string, ask Ask, send func(systems.KV) (histories.Reply, error),
-) (answer clientloop.Answer) {
+) (answer Answer) {
 	began := time.Now()
 	followers := r.Followers.Get()
 	nodes := r.Nodes

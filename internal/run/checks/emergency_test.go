@@ -1,4 +1,4 @@
-package emergency
+package checks
 
 import (
 	"context"
@@ -56,7 +56,7 @@ func TestARebuiltClusterMustServeAndHaveTheLastWrite(t *testing.T) {
 		}}
 		stop := func(ctx context.Context, node string, _ int) error { return c.SetKilled(ctx, node, true) }
 		operators := membership.New(nil, c.Env.Nodes, unjoinable{processes{fake: c}}, nil).Operators(stop)
-		rebuild := (&Check{Env: c.Env, Members: members.New(c.Env)}).Procedures(operators)["rebuild"]
+		rebuild := (&Emergency{Env: c.Env, Members: members.New(c.Env)}).Procedures(operators)["rebuild"]
 		if _, err := rebuild.Inject(ctx, schedule.Planned{ID: 1}); err != nil {
 			t.Error(err)
 		}
@@ -84,7 +84,7 @@ func TestARestoredClusterMustServeAndHaveTheLastWrite(t *testing.T) {
 			Backup:  func(context.Context, clusters.Cluster, string, string) ([]byte, error) { return []byte("data"), nil },
 			Prepare: func(context.Context, clusters.Cluster, string, string) error { return nil },
 		}
-		check := &Check{Env: c.Env, Members: members.New(c.Env)}
+		check := &Emergency{Env: c.Env, Members: members.New(c.Env)}
 		restore := check.Procedures(membership.New(nil, c.Env.Nodes, processes{fake: c}, nil).Operators(nil))["restore"]
 		step := schedule.Planned{ID: 1, Params: schedule.Params{"from": schedule.Follower}}
 		_, injectErr := restore.Inject(ctx, step)

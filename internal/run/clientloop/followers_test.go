@@ -1,4 +1,4 @@
-package leaders
+package clientloop
 
 import (
 	"strings"

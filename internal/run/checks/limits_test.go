@@ -1,4 +1,4 @@
-package limits
+package checks
 
 import (
 	"context"
@@ -36,7 +36,7 @@ func storesWith(err error) func(*probetest.Cluster) {
 func TestOnlyAStoreThatMishandlesItsLimitsIsAccused(t *testing.T) {
 	probetest.TestSeeds(t, 4, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Can.Limits = systems.Limits{KeyBytes: limit, ValueBytes: limit, BatchBytes: 10 * limit}
-		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Limits)
 	}, map[string]probetest.Case{
 		"it accepts more": {Want: "valid"},
 		"it refuses more": {Want: "valid", Setup: func(c *probetest.Cluster) {
@@ -138,7 +138,7 @@ func TestOnlyAStoreThatDropsARecentSessionIsAccused(t *testing.T) {
 	// Each seed probes only one of the limits that need many requests.
 	probetest.TestSeeds(t, 24, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Can.Limits = systems.Limits{Sessions: sessionLimit}
-		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Limits)
 	}, map[string]probetest.Case{
 		"the least recent":  {Want: "valid", Setup: drops("the least recent")},
 		"the first created": {Want: "invalid .*limit of sessions", Setup: drops("the first created")},
@@ -182,7 +182,7 @@ func TestAFormerOwnerMustNeverFreeALock(t *testing.T) {
 	}
 	probetest.Test(t, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Can.Limits = systems.Limits{KeyBytes: limit}
-		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Limits)
 	}, map[string]probetest.Case{
 		"never":  {Want: "valid .*locks", Setup: frees(0)},
 		"once":   {Want: "unknown a lock was free .*in 1 of 2 tries", Setup: frees(1)},
@@ -223,7 +223,7 @@ func TestAReadOfGrowingListsMustReturnBoth(t *testing.T) {
 	}
 	probetest.TestSeeds(t, 24, func(ctx context.Context, c *probetest.Cluster) {
 		c.Env.Can.Limits = systems.Limits{ValueBytes: limit, Operations: 3}
-		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Check)
+		disturb.Run(ctx, members.New(c.Env), c.Env.ProbeFaults, Limits)
 	}, map[string]probetest.Case{
 		"both lists": {Want: "valid", Setup: omits(false)},
 		"only one":   {Want: "invalid .*2 reads have 1 results", Setup: omits(true)},

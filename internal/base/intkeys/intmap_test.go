@@ -1,4 +1,4 @@
-package intmap
+package intkeys
 
 import (
 	"maps"

@@ -1,6 +1,8 @@
-// Package intmap is a map for integers that are close together at any time, such as the processes that have an open
+// Package intkeys has a map and a sort for integer keys, which are faster on large histories than the general ones.
+package intkeys
+
+// This file has a map for integers that are close together at any time, such as the processes that have an open
 // operation. It is several times as fast as a built-in map for those, and still correct for any others.
-package intmap
 
 import "iter"
 

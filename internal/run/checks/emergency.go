@@ -1,11 +1,12 @@
-// Package emergency has the faults restore and rebuild, which keep the data of only one node, the source, and begin a
+package checks
+
+// This file has the faults restore and rebuild, which keep the data of only one node, the source, and begin a
 // new generation of the cluster with it. It demands that the new generation serves, and that it has the last write.
 //
 // That catches a backup that misses recent entries, and a recovery after which no leader is elected. The procedure
 // itself must not lose a write for which the system would be blamed. So the clients pause first, and the source is
 // shown to have everything that they have seen. A write with an unknown result may still take effect after that and be
 // lost, but no client has seen its effect.
-package emergency
 
 import (
 	"context"
@@ -41,8 +42,8 @@ var (
 	}
 )
 
-// Check performs the faults.
-type Check struct {
+// Emergency performs the faults.
+type Emergency struct {
 	*probe.Env
 	Members *members.Check
 	Starter *launch.Starter
@@ -52,7 +53,7 @@ type Check struct {
 
 // FirstProcess returns the process with which a node must be started now instead of its usual one, if there is one. It
 // is safe for concurrent use.
-func (c *Check) FirstProcess(node string) (clusters.Process, bool) {
+func (c *Emergency) FirstProcess(node string) (clusters.Process, bool) {
 	stored, _ := c.firstStarts.Load(node)
 	process, replaced := stored.(clusters.Process)
 	return process, replaced
@@ -60,7 +61,7 @@ func (c *Check) FirstProcess(node string) (clusters.Process, bool) {
 
 // Procedures returns the procedures of the faults restore and rebuild, by name. The function operatorOf returns the
 // operator of a step. These steps must run alone, as [schedule.EmergencyGroup] says.
-func (c *Check) Procedures(operatorOf func(step int) *membership.Operator) map[string]schedule.Procedure {
+func (c *Emergency) Procedures(operatorOf func(step int) *membership.Operator) map[string]schedule.Procedure {
 	// A step takes this many actions, and one more for each node.
 	const actions = 6
 	forDemands := 2 * c.Timeouts.LongestDemand(c.DemandLimit())
@@ -70,7 +71,7 @@ func (c *Check) Procedures(operatorOf func(step int) *membership.Operator) map[s
 		return schedule.Procedure{
 			Limit: limit,
 			Inject: func(ctx context.Context, step schedule.Planned) ([]string, error) {
-				e = &emergency{Check: c, planned: step, nodes: operatorOf(step.ID)}
+				e = &emergency{Emergency: c, planned: step, nodes: operatorOf(step.ID)}
 				e.how = how(e)
 				return e.begin(ctx)
 			},
@@ -85,7 +86,7 @@ func (c *Check) Procedures(operatorOf func(step int) *membership.Operator) map[s
 
 // emergency is one step of the fault restore or rebuild.
 type emergency struct {
-	*Check
+	*Emergency
 	planned schedule.Planned
 	nodes   *membership.Operator
 	how     procedure

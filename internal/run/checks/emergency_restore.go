@@ -1,4 +1,4 @@
-package emergency
+package checks
 
 import (
 	"context"

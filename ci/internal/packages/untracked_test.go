@@ -23,7 +23,7 @@ func TestOnlyTestsThatCanEscapeTheCacheAreListed(t *testing.T) {
 		{"os", `var a = []string{read("a")}`, true},
 		{"os", `var a = func() []byte { return nil }()`, true},
 	} {
-		p := listedPackage{ImportPath: "p", Dir: t.TempDir(), XTestGoFiles: []string{"p_test.go"}, XTestImports: []string{c.imported}}
+		p := testedPackage{ImportPath: "p", Dir: t.TempDir(), XTestGoFiles: []string{"p_test.go"}, XTestImports: []string{c.imported}}
 		if err := os.WriteFile(filepath.Join(p.Dir, "p_test.go"), []byte("package p\n"+c.code), 0o644); err != nil {
 			t.Fatal(err)
 		}

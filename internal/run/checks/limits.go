@@ -1,10 +1,11 @@
-// Package limits sends requests at and around the limits that a system declares, such as its largest value or
+package checks
+
+// This file sends requests at and around the limits that a system declares, such as its largest value or
 // transaction.
 //
 // It catches a limit that is off by one, data that is silently truncated, a request that is refused but takes effect, a
 // transaction that is applied in part, and a recent session that is forgotten. A request beyond a limit may be
 // accepted, refused or left unanswered without an accusation, as long as later reads agree with that outcome.
-package limits
 
 import (
 	"context"
@@ -55,9 +56,9 @@ type expectation struct {
 	check   probe.Request
 }
 
-// Check sends the requests, in some runs while a node is absent. It then reads their results from every node, and does
+// Limits sends the requests, in some runs while a node is absent. It then reads their results from every node, and does
 // so again after a restart.
-func Check(ctx context.Context, s *disturb.Session) bool {
+func Limits(ctx context.Context, s *disturb.Session) bool {
 	if !s.May(faultspec.ProbeLimits) || !s.ReadsAreLatest() || s.Can.Limits == (systems.Limits{}) {
 		return true
 	}

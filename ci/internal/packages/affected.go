@@ -1,6 +1,7 @@
-// Command affected lists the packages that "ci/test changed" checks. It reads the names of the changed files, each
-// followed by a zero byte, and prints the directory of each package that has such a file or imports a package with one.
 package main
+
+// This file lists the packages that "ci/test changed" checks. It reads the names of the changed files, each
+// followed by a zero byte, and prints the directory of each package that has such a file or imports a package with one.
 
 import (
 	"fmt"
@@ -25,7 +26,7 @@ const (
 // imports has the directories that each package and its tests import, by the directory of the package.
 type imports map[string][]string
 
-func main() {
+func printAffected() {
 	names, err := io.ReadAll(os.Stdin)
 	if err != nil {
 		log.Fatal(err)

@@ -1,6 +1,7 @@
-// Package leaders finds the leader of a system that does not report it, and sends operations there. Real runs and whole
+package clientloop
+
+// This file finds the leader of a system that does not report it, and sends operations there. Real runs and whole
 // programs in virtual time use it, so that a system file means the same in both.
-package leaders
 
 import (
 	"sync"

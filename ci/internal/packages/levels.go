@@ -1,6 +1,7 @@
-// Command levels lists the packages whose tests can do more without -short, so that the step slow need not link and run
-// the others again. It reads the output of "go list -deps -test -json".
 package main
+
+// This file lists the packages whose tests can do more without -short, so that the step slow need not link and run
+// the others again. It reads the output of "go list -deps -test -json".
 
 import (
 	"bytes"
@@ -21,7 +22,7 @@ type listedPackage struct {
 	GoFiles, Deps   []string
 }
 
-func main() {
+func printLevelDependent() {
 	paths, err := levelDependent(os.Stdin)
 	if err != nil {
 		log.Fatal(err)

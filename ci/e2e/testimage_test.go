@@ -1,6 +1,7 @@
-// Package testimage makes container images of programs on this machine, for tests that have no registry. An image has
-// the programs and their libraries, and no shell.
-package testimage
+package e2e
+
+// This file makes container images of programs on this machine, for tests that have no registry. An image has the
+// programs and their libraries, and no shell.
 
 import (
 	"archive/tar"
@@ -18,8 +19,8 @@ import (
 	"slices"
 )
 
-// Image describes an image. The fields in JSON are those of its configuration.
-type Image struct {
+// testImage describes an image. The fields in JSON are those of its configuration.
+type testImage struct {
 	Programs map[string]string `json:"-"` // local files, by their path in the image
 	Files    map[string]string `json:"-"` // contents, by path
 
@@ -32,7 +33,7 @@ type Image struct {
 var libraryPattern = regexp.MustCompile(`(/\S+) \(0x`)
 
 // Archive returns the image under a name such as "store:test", in the format that docker load and ctr import read.
-func (i Image) Archive(name string) ([]byte, error) {
+func (i testImage) Archive(name string) ([]byte, error) {
 	local := maps.Clone(i.Programs)
 	files := make(map[string][]byte)
 	for _, program := range i.Programs {
