@@ -58,7 +58,7 @@ func LoadPlan(path string) (plans.Plan, error) {
 		return plans.Plan{}, fmt.Errorf("read plan: %w", err)
 	}
 	file := SavedPlan{Plan: plans.Default()}
-	_, isSaved := provenanceIn(data)
+	_, isSaved := ProvenanceOf(path)
 	if isSaved {
 		file.ElectionLimit = plans.NoLimit // A plan that lacks the key was judged without such a limit.
 	}
