@@ -272,10 +272,10 @@ func runNight(cmd *cobra.Command, matrix *nightly.Matrix, flags nightFlags) (*re
 				deploy.AnnounceRemains(ctx)
 			}
 			if plan.Cluster == plans.Virtual { // it needs the simulator, and not the program of real nodes
-				_, err := harness.Describe(ctx, *plan)
+				_, err := harness.RunOptions{}.Describe(ctx, *plan)
 				return err
 			}
-			_, err := harness.TraitsOf(ctx, plan)
+			_, err := harness.RunOptions{}.TraitsOf(ctx, plan)
 			return err
 		},
 		Progress: func(night *results.Night) {

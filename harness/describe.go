@@ -15,12 +15,7 @@ type (
 )
 
 // Describe builds the system of a plan, creates its cluster, asks the agents which faults they support, and removes
-// the cluster again.
-func Describe(ctx context.Context, plan Plan) (Description, error) {
-	return RunOptions{}.Describe(ctx, plan)
-}
-
-// Describe is like the function [Describe]. It announces a build for virtual time on Out.
+// the cluster again. It announces a build for virtual time on Out.
 func (o RunOptions) Describe(ctx context.Context, plan Plan) (Description, error) {
 	defer o.inSession()()
 	p, err := resolveToRun(&plan)
@@ -45,9 +40,6 @@ func traitsOf(can systems.Capabilities) Traits {
 }
 
 // TraitsOf returns the traits of a plan's system. It may build the system's program.
-func TraitsOf(ctx context.Context, p *Plan) (Traits, error) { return RunOptions{}.TraitsOf(ctx, p) }
-
-// TraitsOf is like the function [TraitsOf].
 func (o RunOptions) TraitsOf(ctx context.Context, p *Plan) (Traits, error) {
 	defer o.inSession()()
 	resolved, err := resolve(*p)

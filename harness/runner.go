@@ -31,7 +31,7 @@ func (r Runner) Begin(plan *Plan) (begun trial.Runner, end func()) {
 	return r, r.Session.Close
 }
 
-// Describe is like the function [Describe], and adds what only a search needs.
+// Describe is like [RunOptions.Describe], and adds what only a search needs.
 func (r Runner) Describe(ctx context.Context, plan Plan, out io.Writer) (Description, error) {
 	described, err := RunOptions{Session: r.Session, Out: out}.Describe(ctx, plan)
 	if err != nil {

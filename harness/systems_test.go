@@ -92,7 +92,7 @@ func TestAMissingGoIsExplained(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System, plan.SystemVersion = "etcd", "v3.5.2"
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	if _, err := TraitsOf(t.Context(), &plan); err == nil || !strings.Contains(err.Error(), "install Go") {
+	if _, err := (RunOptions{}).TraitsOf(t.Context(), &plan); err == nil || !strings.Contains(err.Error(), "install Go") {
 		t.Errorf("without Go: %v", err)
 	}
 	if err := build.ExplainMissingGo(fs.ErrNotExist); err != fs.ErrNotExist {

@@ -45,13 +45,9 @@ func (c Idle) DemandCatchUp(ctx context.Context, node string) follow.Answer {
 // demand waits until a node has caught up, and records the result.
 func (c Idle) demand(ctx context.Context, node string, hasReached func() error) follow.Answer {
 	of := probe.Subject{Node: node, Since: c.History.Elapsed()}
-	end := c.Clock.Now() + c.DemandLimit()
-	lag := hasReached()
-	for lag != nil && c.Clock.Now() <= end {
-		if !c.Sleep(ctx, probe.RetryPause) {
-			return follow.No
-		}
-		lag = hasReached()
+	isComplete, lag := c.Demands.Await(ctx, c.DemandLimit(), hasReached)
+	if !isComplete {
+		return follow.No
 	}
 	answer := follow.No
 	if lag != nil && !errors.Is(lag, probe.ErrUndecided) {

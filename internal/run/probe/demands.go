@@ -115,14 +115,21 @@ func (d *Demands) Eventually(
 	ctx context.Context, demand demands.Demand, node string, limit time.Duration, check func() error,
 ) bool {
 	of := Subject{Node: node, Since: d.env.History.Elapsed()}
+	isComplete, err := d.Await(ctx, limit, check)
+	return isComplete && d.RecordForQuorum(ctx, demand, of, err)
+}
+
+// Await repeats a check until it succeeds, or has failed once after the limit, and returns its last result. isComplete
+// is false if ctx has ended before that.
+func (d *Demands) Await(ctx context.Context, limit time.Duration, check func() error) (isComplete bool, err error) {
 	end := d.env.Clock.Now() + limit
 	for {
-		last := d.env.Clock.Now() > end
-		if err := check(); err == nil || last {
-			return d.RecordForQuorum(ctx, demand, of, err)
+		isLast := d.env.Clock.Now() > end
+		if err := check(); err == nil || isLast {
+			return true, err
 		}
 		if !d.env.Sleep(ctx, RetryPause) {
-			return false
+			return false, nil
 		}
 	}
 }

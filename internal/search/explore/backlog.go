@@ -68,7 +68,7 @@ func (f *faults) drawBacklog(t *Test, fixed Test, seed uint64) bool {
 	step.Entry = f.entry
 
 	t.Nodes = nodes
-	t.Clients = cmp.Or(fixed.Clients, backlogClients)
+	t.Concurrency = cmp.Or(fixed.Concurrency, backlogClients)
 	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, minBacklogKeys))
 	t.Rate = f.system.BacklogRate
 	// Drawn groups, large values, idle times and delays could keep the log from growing at that rate, so only those

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
@@ -129,43 +130,13 @@ func (s Setting) ByTime() Setting {
 	return repeated
 }
 
-// Test is one test. Its nodes are n1 to nN.
+// Test is one test. Its plan has only the options that [Draw] chooses, and the others are zero.
+//
+// The faults are drawn from Nemesis, or from all faults if that is empty. The last of them may continue in the
+// Overtime. Settings are in the order of System.Settings.
 type Test struct {
-	Nodes int
-	// Groups is the number of Raft groups, or 0 for the default of the system.
-	Groups int
-	// Workload is the name of a workload, such as "register".
-	Workload string
-	Clients  int
-	// Rate is the number of operations per second.
-	Rate float64
-	Keys int
-	// KeyDistribution says how the clients choose their keys. The values that are drawn are "uniform" and "zipfian".
-	KeyDistribution string
-	// ValueSize is the size of the largest values in bytes.
-	ValueSize int64
-	// Deletes is true if a register workload deletes keys.
-	Deletes bool
-	// ExtraClients is true if a register workload has clients that go on while the others wait.
-	ExtraClients bool
-	// Idle is the longest time for which all clients pause.
-	Idle time.Duration
-	// LinkDelay is the delay of the links without faults, or 0 for none.
-	LinkDelay time.Duration
-	// OpTimeout is how long a client waits for the result of an operation.
-	OpTimeout time.Duration
-	// TimeLimit is how long the clients run, apart from Overtime.
-	TimeLimit time.Duration
-	// Overtime is how long the last fault may continue after TimeLimit, while no write succeeds.
-	Overtime time.Duration
-	// ProbeEachNode is true if, after healing, a write must succeed with each node as the leader, and without it.
-	ProbeEachNode bool
-	// ProbeFaults has the faults with which the healed cluster is searched for latent damage.
-	ProbeFaults []string
-	// Nemesis has the groups, faults and scenarios from which the schedule is drawn. If it is empty, all are possible.
-	Nemesis []string
-	// Settings has entries of the form NAME=VALUE, in the order of System.Settings.
-	Settings []string
+	plans.Plan
+	// Schedule has the faults, and hides the option that names a file with them.
 	Schedule schedule.Schedule
 }
 
@@ -305,7 +276,7 @@ func (d dice) settings(system *System) (settings []string, election time.Duratio
 func (f *faults) drawLanes(t *Test, fixed Test, seed uint64) {
 	t.Nodes = f.chooseNodes(cmp.Or(t.Nodes, f.system.MinNodes), cmp.Or(t.Nodes, f.system.MaxNodes, defaultMaxNodes))
 	// With fewer clients than nodes, the leader might have none.
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, t.Nodes))
+	t.Concurrency = cmp.Or(fixed.Concurrency, max(t.Concurrency, t.Nodes))
 	f.lowSettings = f.system.LowSettings(t.Settings)
 	t.Schedule = f.phases(seed, plans.NodeNames(t.Nodes))
 	t.ProbeEachNode = t.ProbeEachNode || f.chance(probeEachNodeOdds)
@@ -346,11 +317,11 @@ func (t *Test) drawClients(d dice, system *System, election time.Duration) {
 		maxTimeoutElections = 4
 		maxTimeout          = time.Minute
 	)
-	t.Clients = cmp.Or(t.Clients, d.pick(clientChoices))
-	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Clients/clientsPerKey), maxKeys)))
+	t.Concurrency = cmp.Or(t.Concurrency, d.pick(clientChoices))
+	t.Keys = cmp.Or(t.Keys, int(d.magnitude(int64(1+t.Concurrency/clientsPerKey), maxKeys)))
 	t.KeyDistribution = cmp.Or(t.KeyDistribution, d.pick([]string{"uniform", "zipfian"}))
 	if d.chance(largeValuesOdds) && system.MaxValueSize > 0 {
-		t.ValueSize = cmp.Or(t.ValueSize, max(1, system.MaxValueSize>>d.pick(valueHalvings)))
+		t.ValueSize = cmp.Or(t.ValueSize, sizes.Bytes(max(1, system.MaxValueSize>>d.pick(valueHalvings))))
 	}
 	if d.chance(idleClientsOdds) {
 		t.Idle = cmp.Or(t.Idle, d.duration(election, maxIdleElections*election))
@@ -369,7 +340,7 @@ func (t *Test) rate(system *System, halvings int) float64 {
 	needed := int64(time.Duration(operations) * time.Second / t.TimeLimit)
 	rate := max(throughput>>halvings, min(throughput, needed))
 	// Only half of the operations write.
-	diskLimit := 2 * maxBytesPerSecond / max(1, t.ValueSize)
+	diskLimit := 2 * maxBytesPerSecond / max(1, int64(t.ValueSize))
 	return float64(max(1, min(rate, diskLimit)))
 }
 

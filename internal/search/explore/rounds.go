@@ -34,7 +34,7 @@ func (f *faults) drawRounds(t *Test, fixed Test, seed uint64) {
 	}
 	t.Nodes = cmp.Or(fixed.Nodes, f.pickNodes(sizes))
 	const minClientsPerNode = 2
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, minClientsPerNode*t.Nodes))
+	t.Concurrency = cmp.Or(fixed.Concurrency, max(t.Concurrency, minClientsPerNode*t.Nodes))
 	t.ProbeEachNode = true
 	halvings := f.dice.pick(halvingsOfRounds)
 	if t.Nodes == 1 {

@@ -27,7 +27,7 @@ func (f *faults) letClientsWait(t *Test, fixed Test) {
 	)
 	timeout := max(t.OpTimeout, f.duration(minElections*f.election, maxElections*f.election))
 	t.OpTimeout = cmp.Or(fixed.OpTimeout, min(timeout, maxTimeout))
-	t.Clients = cmp.Or(fixed.Clients, max(t.Clients, minClients))
+	t.Concurrency = cmp.Or(fixed.Concurrency, max(t.Concurrency, minClients))
 	t.Keys = cmp.Or(fixed.Keys, max(t.Keys, minKeys))
 }
 

@@ -1,10 +1,10 @@
 package subject
 
 import (
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
@@ -21,27 +21,12 @@ func (s *Subject) Draw(
 ) (plans.Plan, schedule.Schedule) {
 	ownFaults := hasOwnFaults(&p, set)
 	var t explore.Test
-	valueSize := int64(p.ValueSize)
-	keys := map[*plankey.Key]drawnKey{
-		plankey.Nodes: keyOf(&p.Nodes, &t.Nodes), plankey.TimeLimit: keyOf(&p.TimeLimit, &t.TimeLimit),
-		plankey.Workload: keyOf(&p.Workload, &t.Workload), plankey.Concurrency: keyOf(&p.Concurrency, &t.Clients),
-		plankey.Rate: keyOf(&p.Rate, &t.Rate), plankey.Keys: keyOf(&p.Keys, &t.Keys), plankey.Idle: keyOf(&p.Idle, &t.Idle),
-		plankey.KeyDistribution: keyOf(&p.KeyDistribution, &t.KeyDistribution),
-		plankey.ValueSize:       keyOf(&valueSize, &t.ValueSize), plankey.LinkDelay: keyOf(&p.LinkDelay, &t.LinkDelay),
-		plankey.OpTimeout: keyOf(&p.OpTimeout, &t.OpTimeout), plankey.RaftGroups: keyOf(&p.Groups, &t.Groups),
-		plankey.Overtime: keyOf(&p.Overtime, &t.Overtime),
-	}
 	fixed := set
 	if ownFaults {
 		// They are meant for the nodes and the time of the plan.
 		fixed = set.With(plankey.Nodes, plankey.TimeLimit, plankey.Overtime)
 	}
-	for key, value := range keys {
-		if fixed[key] {
-			value.fix()
-			delete(keys, key)
-		}
-	}
+	copyValues(&t.Plan, &p, func(key *plankey.Key) bool { return fixed[key] })
 	if set[plankey.Deletes] {
 		system.Deletes = false // it is not drawn
 	}
@@ -64,11 +49,8 @@ func (s *Subject) Draw(
 		return (works == nil || works(fault, params)) && (p.UpgradeTo != "" || !fault.About().Upgrades())
 	}
 	t = explore.Draw(seed, system, t)
-	for _, key := range keys {
-		key.take()
-	}
+	copyValues(&p, &t.Plan, func(key *plankey.Key) bool { return !fixed[key] })
 	p.Seed = seed
-	p.ValueSize = sizes.Bytes(valueSize)
 	s.takeRegisterOptions(&p, t, set)
 	p.Settings = slices.Concat(p.Settings, t.Settings, system.DrawHabits(seed))
 	if !set[plankey.ProbeEachNode] {
@@ -110,9 +92,19 @@ func hasOwnFaults(p *plans.Plan, set plankey.Set) bool {
 	return p.Schedule != "" || set[plankey.NemesisInterval] || set[plankey.NemesisOverlap] || set[plankey.Swarm]
 }
 
-// drawnKey copies a value from a plan to a test before it is drawn, or back afterwards.
-type drawnKey struct{ fix, take func() }
+// drawnKeys are the keys that a test keeps if the user has set them, and that are drawn otherwise.
+var drawnKeys = []*plankey.Key{
+	plankey.Nodes, plankey.TimeLimit, plankey.Overtime, plankey.LinkDelay, plankey.RaftGroups, plankey.Workload,
+	plankey.Concurrency, plankey.Rate, plankey.Keys, plankey.KeyDistribution, plankey.Idle, plankey.ValueSize,
+	plankey.OpTimeout,
+}
 
-func keyOf[V any](plan, test *V) drawnKey {
-	return drawnKey{fix: func() { *test = *plan }, take: func() { *plan = *test }}
+// copyValues copies the values of some of the drawn keys.
+func copyValues(to, from *plans.Plan, isCopied func(*plankey.Key) bool) {
+	values := maps.Collect(plankey.Values(from))
+	for key, field := range plankey.Values(to) {
+		if slices.Contains(drawnKeys, key) && isCopied(key) {
+			field.Set(values[key])
+		}
+	}
 }
