@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"errors"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 )
@@ -352,4 +354,48 @@ func Scripted(script string) (events []histories.Event) {
 		events = append(events, e)
 	}
 	return events
+}
+
+// shortCount is the most histories that a test checks under "go test -short".
+const shortCount = 200
+
+// SoakCount returns the number of histories for a test that compares a checker with another method: usual, which is
+// short enough for CI, or the value of CAPSIZE_SOAK. A million histories take some minutes.
+func SoakCount(t testing.TB, usual int) int {
+	t.Helper()
+	text := os.Getenv("CAPSIZE_SOAK")
+	if text == "" && testing.Short() {
+		return min(usual, shortCount)
+	}
+	if text == "" {
+		return usual
+	}
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		t.Fatalf("CAPSIZE_SOAK=%s: want a number of histories", text)
+	}
+	return n
+}
+
+// WrittenFile writes events to a history.jsonl in the test's temporary directory and returns its path.
+func WrittenFile(t testing.TB, events []histories.Event) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "history.jsonl")
+	file, err := os.Create(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, err := histories.NewWriter(file, histories.Header{Run: "test"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range events {
+		if err := w.Write(&events[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(w.Flush(), file.Close()); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }

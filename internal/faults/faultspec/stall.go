@@ -4,7 +4,10 @@ package faultspec
 // cannot be injected or healed. The difference matters, because a failure of the harness is no evidence against the
 // system. Real runs and simulations use the same errors.
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // ErrEnded means that the process of a node has exited.
 var ErrEnded = errors.New("the process has ended")
@@ -53,3 +56,19 @@ type HarnessError interface {
 	error
 	OfHarness()
 }
+
+// Hang reports that a process was asked to stop, and has not exited.
+type Hang struct {
+	Node string
+	// Waited is how long the process has had since its stop began.
+	Waited time.Duration
+	Err    error
+}
+
+func (h *Hang) Error() string { return h.Err.Error() }
+func (h *Hang) Unwrap() error { return h.Err }
+
+// ExtraPatience returns how much longer than usual a nemesis waits for a process that promises to exit within some
+// time. The promise holds only while no other fault is active, so the process gets that time twice: once for the other
+// faults to end, and once afterwards.
+func ExtraPatience(within time.Duration) time.Duration { return 2 * within }

@@ -5,6 +5,7 @@ package grounds
 // changing a result, because only the table in package excuses decides whether a violation counts.
 
 import (
+	"errors"
 	"slices"
 	"time"
 )
@@ -46,4 +47,70 @@ func DoubtOf[Checker, Run any](checkers []Checker, run Run) (all []Doubt) {
 		}
 	}
 	return all
+}
+
+// These rows of the table of excuses are for applications, of whose requests Capsize does not know the meaning.
+const (
+	// UnrepeatedChange is for an answer that has changed in only one round of failovers.
+	UnrepeatedChange = "unrepeated-change"
+	// PossibleExpiry is for a value that is missing after a clock fault.
+	PossibleExpiry = "possible-expiry"
+	// FullApplication is for an outage of an application that accepts no further value even without faults.
+	FullApplication = "full-application"
+)
+
+// FirstAssumedProcess is the lowest process number for the operations that Capsize assumes in place of the missing
+// beginning of a history. The readers of history files assign numbers far below or above it, so a checker can tell
+// assumed operations from recorded ones.
+const FirstAssumedProcess = 3 << 28
+
+// IsAssumed reports whether the operations of a process stand for the missing beginning of a history.
+func IsAssumed(process int) bool {
+	return FirstAssumedProcess <= process && process < FirstAssumedProcess+1<<27
+}
+
+// These rows of the table of excuses are for questions that the history file of another tool leaves open.
+const (
+	MissingBeginning = "missing-beginning"
+	InitialZero      = "initial-zero"
+	UnstatedLease    = "unstated-lease"
+	UncertainMeaning = "uncertain-meaning"
+)
+
+// These rows of the table of excuses are for findings that depend on the statuses of nodes, on who the voters are, or
+// on what a script has observed.
+const (
+	UncheckedIndexes    = "unchecked-indexes"
+	DisturbedWitness    = "disturbed-witness"
+	UnknownVoters       = "unknown-voters"
+	UnknownQuorum       = "unknown-quorum"
+	UnprovenObservation = "unproven-observation"
+)
+
+// These rows of the table of excuses are for a run that has shown a mistake in its own setup.
+const (
+	Mistake       = "mistake"
+	MistakenStart = "mistaken-start"
+)
+
+// A mistake in one of these parts of a system file only makes Capsize misread a node, and does nothing to the node.
+const (
+	PartAnswers = "answers" // The rules for the answers to clients are wrong.
+	PartRoles   = "roles"   // The condition that recognizes a leader is wrong.
+	PartIndexes = "indexes" // A value such as an index or a revision is never found, so it counts as missing.
+)
+
+// Misreading is a mistake that is confined to [PartAnswers], [PartRoles] or [PartIndexes].
+type Misreading struct {
+	Part string
+	Err  error
+}
+
+func (m Misreading) Error() string { return m.Err.Error() }
+func (m Misreading) Unwrap() error { return m.Err }
+
+// PartOf returns the part of a system file to which a mistake is confined, or "" if it can have any effect.
+func PartOf(mistake error) string {
+	misreading, _ := errors.AsType[Misreading](mistake)
+	return misreading.Part
 }

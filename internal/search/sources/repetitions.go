@@ -7,6 +7,7 @@ package sources
 import (
 	"math/rand/v2"
 
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -64,3 +65,26 @@ func (s *Repetitions) testOf(rule rules.Rule, seed uint64) *trial.Test {
 // Observe only says whether the test counts. It does not update the checklist, because the search does that at its end
 // for the tests that have failed.
 func (s *Repetitions) Observe(o *trial.Outcome) Use { return CountIfTested(o) }
+
+// named repeats the script that the user has named.
+type named struct{ *Repetitions }
+
+// Named returns the source of a search whose tests all play the script of its subject.
+func (s *Repetitions) Named() Source { return named{s} }
+
+// Next returns an error if the system does not support the script.
+func (n named) Next() (*trial.Test, error) {
+	rule, _ := rules.Named(n.subject.Script) // The search has refused an unknown name.
+	seed := n.subject.NextScriptSeed()
+	plain, support := n.subject.ScriptTest(rule, seed)
+	if !support.Works {
+		return nil, &plans.UsageError{Reason: "the script " + rule.Name + " cannot run: " + support.Why}
+	}
+	if varied := n.testOf(rule, seed); varied != nil {
+		return varied, nil
+	}
+	return &plain, nil
+}
+
+// Observe counts a test that has missed its situation too, so that a search of such tests is undecided.
+func (named) Observe(*trial.Outcome) Use { return Count }

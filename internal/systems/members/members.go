@@ -206,3 +206,21 @@ func (s System) leader(ctx context.Context, c clusters.Cluster) (string, error) 
 	}
 	return leader, nil
 }
+
+// Lists has the members as some nodes have just listed them, by node. Many systems need a quorum for that list, so a
+// leader that has lost its quorum would never get a request if the adapter listed the members first. The lists travel
+// in the context for the reason that package attached gives, which cannot import their type.
+type Lists map[string][]clusters.Member
+
+type listsKey struct{}
+
+// WithLists returns a context that has some lists.
+func WithLists(ctx context.Context, lists Lists) context.Context {
+	return context.WithValue(ctx, listsKey{}, lists)
+}
+
+// listedBy returns the list of a node that [WithLists] was given, or nil.
+func listedBy(ctx context.Context, node string) []clusters.Member {
+	lists, _ := ctx.Value(listsKey{}).(Lists)
+	return lists[node]
+}
