@@ -88,8 +88,7 @@ func TestEveryYAMLFileOfTheRepositoryFitsItsSchema(t *testing.T) {
 			return nil
 		}
 		text, err := fs.ReadFile(checkout, name)
-		node := path.Join("systems", path.Base(path.Dir(name)), "node", "go.mod")
-		if _, missing := fs.Stat(checkout, node); missing == nil && entry.Name() == "system.yaml" {
+		if path.Dir(name) == path.Dir(shared) {
 			rest, _ := fs.ReadFile(checkout, shared) // without it the file is invalid
 			text = append(text, rest...)
 		}

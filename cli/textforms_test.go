@@ -77,7 +77,7 @@ func TestEachFormOfAFileIsReadLikeTheCleanOneOrRefusedWithTheCause(t *testing.T)
 	}
 	history := func(path string) (any, error) {
 		var events []byte
-		_, err := files.Scan(path, func(e *histories.Event) error {
+		_, err := new(files.Reader).Scan(path, func(e *histories.Event) error {
 			events = e.AppendJSON(events)
 			return nil
 		})

@@ -26,7 +26,7 @@ func TestAdaptersAndFilesCanPromiseAStableLeader(t *testing.T) {
 func TestARunIsJudgedByThePromisesThatItHasSaved(t *testing.T) {
 	plan := DefaultPlan()
 	plan.System, plan.Name, plan.Runs = "etcd", "saved", t.TempDir()
-	r, err := RunOptions{}.open(mustResolve(t, plan))
+	r, err := RunOptions{Session: new(Session)}.open(mustResolve(t, plan))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"reflect"
+	"sync"
+
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/plans"
@@ -52,6 +55,23 @@ func TestASimulationHasARunDirectory(t *testing.T) {
 	again, _, err := Judge(t.Context(), dir)
 	if err != nil || again.Headline != judgement.Headline {
 		t.Errorf("judged again: %+v, %v", again, err)
+	}
+}
+
+func TestTheEndOfASessionDoesNotDisturbTheRunOfAnother(t *testing.T) {
+	plan := virtualPlan(t, "register")
+	_, alone := play(t, plan, RunOptions{})
+	other := plan
+	other.TimeLimit, other.Runs = plan.TimeLimit/2, t.TempDir()
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		if _, _, err := Run(t.Context(), other, io.Discard, false); err != nil {
+			t.Error(err)
+		}
+	})
+	if _, beside := play(t, plan, RunOptions{}); !reflect.DeepEqual(alone, beside) {
+		t.Error("the history has changed")
 	}
 }
 

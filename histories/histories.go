@@ -315,3 +315,14 @@ type Clock struct {
 	Offset time.Duration `json:"offset"` // the node's clock minus the checker's
 	Within time.Duration `json:"within"` // the error bound of Offset: half the round-trip time
 }
+
+// Mistaken is the function of the observer's event whose Error says what is wrong with the description of the system.
+// The rest of such a history may misrepresent what the system has done.
+const Mistaken = "mistake"
+
+// The values of Key in a [Probed] event that only stored runs of the former simulator of reference nodes have.
+const (
+	QuorumServed  = "quorum-served"  // connected nodes that can elect a leader serve
+	AnswerCurrent = "answer-current" // an answer of Node is no older than those that came before its request
+	CrashSurvived = "crash-survived" // Node starts with its durable state from a copy of its disk that has crashed
+)

@@ -2,6 +2,7 @@ package histories
 
 import (
 	"encoding/json"
+	"slices"
 	"time"
 )
 
@@ -138,4 +139,32 @@ func (o *Operation) UnmarshalJSON(data []byte) error {
 		o.Return = *raw.Return
 	}
 	return nil
+}
+
+// updates are the operations that change a system.
+var updates = []string{
+	"write", "cas", "put", "delete", "add", "add-and-get", "append", "w", "transfer", "enqueue", "send",
+	"broadcast", "acquire", "change",
+}
+
+// IsUpdate reports whether an operation of a built-in workload changes the system. A transaction does only if one of
+// its steps does.
+func IsUpdate(f string, argument Value) bool {
+	steps, _ := argument.Micros()
+	return slices.Contains(updates, f) ||
+		slices.ContainsFunc(steps, func(step Micro) bool { return slices.Contains(updates, step.F) })
+}
+
+// WatchedUpTo returns the revision after which a watcher continues when this watch has completed: that of its answer,
+// the one up to which the node has compacted the changes, or else the one that it has asked for.
+func (o Operation) WatchedUpTo() int64 {
+	after, _ := o.Input.Int()
+	compacted, reported := o.Output.Int()
+	switch {
+	case o.Type == OK:
+		return o.Revision
+	case o.Refused && reported:
+		return compacted
+	}
+	return after
 }

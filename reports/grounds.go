@@ -27,10 +27,10 @@ var groundWords = map[causes.Ground]string{
 	causes.ProvenByResults:  "proven by the results and the states",
 	causes.ProvenByScript:   "proven by the script's observations",
 	causes.ProvenByStates:   "proven by the nodes' states; it is unknown since when",
-	causes.LikelyShared: "likely: nearly all failed tests have such an event before they fail, but at most half " +
-		"of the others",
-	causes.LikelyRedirected: "likely: no other operation wrote that value, but any node that received it may " +
-		"have executed it",
+	causes.LikelyShared: "likely: nearly all failed tests have such an event before they fail, " +
+		"but at most half of the others",
+	causes.LikelyRedirected: "likely: no other operation wrote that value, " +
+		"but any node that received it may have executed it",
 	causes.LikelyPartitioned:    "likely: the partition was active for the whole operation",
 	causes.LikelyPaused:         "likely: a paused leader does not notice that it is replaced",
 	causes.LikelyByRoles:        "likely: the roles are from polls of the nodes' status",

@@ -1,6 +1,9 @@
 package systems
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // Properties are the capabilities that are plain data, and that an adapter and a system file state alike. The comment
 // of each field is written for both, because "checker schema" shows it as the description of the key.
@@ -30,3 +33,18 @@ type Properties struct {
 
 // Serving is a value of [Properties].StartAfter. Restarts never wait, whatever that field says.
 const Serving = "serving"
+
+// unlimited is the text for a system that need not serve while faults last.
+const unlimited = "none"
+
+// ParseServeWithin parses how long a connected quorum may take until it serves. 0 stands for "none".
+func ParseServeWithin(text string) (time.Duration, error) {
+	if text == unlimited {
+		return 0, nil
+	}
+	limit, err := time.ParseDuration(text)
+	if err != nil || limit <= 0 || limit > time.Hour {
+		return 0, errors.New("want a duration up to 1h, such as 10s, or none")
+	}
+	return limit, nil
+}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/histories"
 )
 
@@ -100,3 +101,10 @@ func (s Step) Until() (until time.Duration, does bool) { return s.until, s.until
 
 // Ends reports whether the thread ends.
 func (s Step) Ends() bool { return !s.perform && !s.waits && s.until <= 0 }
+
+// Promiser is implemented by workloads whose histories can be judged at several consistency models.
+type Promiser interface {
+	// Promise sets the model that the system promises. Without it, the workload requires the strictest one. An error
+	// names the models that it knows.
+	Promise(model consistency.Model) error
+}

@@ -117,7 +117,7 @@
 - check: internal/judge/timeline.OriginOf
   shows: The node had a sign of a snapshot before its restart, its exit or its wrong answer.
   phrases: [restarts with a snapshot, restarted with a snapshot, restarted from a snapshot,
-    "possible: a snapshot may have become the state of %s in between", in between,
+    "possible: a snapshot may have become the state of %s in between",
     "crashed after signs of a snapshot, and no node crashed without any",
     "likely: all nodes apply the same entries, so the restored state makes the difference"]
 
@@ -164,7 +164,7 @@
   phrases: [The write of, that has found that value, ends with a definite failure,
     "proven by the history: no other operation wrote that value", the write of, ended with a definite failure,
     but an operation, found that value, "Before that failure, the write", was turned away by,
-    "likely: no other operation wrote that value, but any node that received it may have executed it",
+    "likely: no other operation wrote that value", but any node that received it may have executed it,
     "possible: that answer was right if the node which returned the value has a wrong state",
     A failed write took effect, A write that failed on, took effect]
 
@@ -217,7 +217,7 @@
   phrases: [of key, Missing write, caused by]
 - check: internal/record/evidence.IsDecisive
   shows: At least eight failed tests, and nine in ten of them, have the event.
-  phrases: ["likely: nearly all failed tests have such an event before they fail, but at most half of the others"]
+  phrases: ["likely: nearly all failed tests have such an event before they fail", but at most half of the others]
 
 # Stalls
 - check: internal/checkers/service.recoveryOf
@@ -356,6 +356,6 @@
 - check: internal/judge/story.steps
   shows: The interval of the step begins before the previous step.
   phrases: [That may have been before the previous step]
-- check: internal/judge/causes.Advice
+- check: reports.Advice
   shows: Advice only asks a question. ci/truth fails if a hint names the wrong layer too often.
   phrases: [Look at]

@@ -2,6 +2,7 @@
 package lists
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,4 +78,29 @@ func All[E any](list []E, holds func(E) bool) bool {
 // AllEqual reports whether no two elements differ.
 func AllEqual[E comparable](list []E) bool {
 	return All(list, func(e E) bool { return e == list[0] })
+}
+
+// Rank sorts candidates by signs that speak for them, the strongest sign first. It returns the candidates that no sign
+// tells from the likeliest one.
+func Rank[E any](candidates []E, signs ...func(E) bool) (best []E) {
+	compare := func(a, b E) int {
+		return cmp.Or(Map(signs, func(holds func(E) bool) int { return TrueFirst(holds(a), holds(b)) })...)
+	}
+	slices.SortStableFunc(candidates, compare)
+	return Filter(candidates, func(e E) bool { return compare(e, candidates[0]) == 0 })
+}
+
+// Union returns the elements of two lists, sorted and each once.
+func Union[E cmp.Ordered](a, b []E) []E {
+	all := slices.Concat(a, b)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// AppendNew appends an element to a list that does not have it yet.
+func AppendNew[E comparable](list []E, element E) []E {
+	if slices.Contains(list, element) {
+		return list
+	}
+	return append(list, element)
 }

@@ -37,19 +37,19 @@ var guarantees = []Guarantee{ReadYourWrites, MonotonicReads, WritesFollowReads, 
 // unknown version.
 const unknown = math.MinInt64
 
-// Op is one successful operation. The operations of one session must be in their order, and must not
+// sessionOp is one successful operation. The operations of one session must be in their order, and must not
 // overlap. Sessions may be interleaved.
-type Op struct {
+type sessionOp struct {
 	Session int
 	Key     string
 	Write   bool  // false: a read
 	Version int64 // that was read or created; newer versions are greater, and a key that was never written has the least
-	// Order names the sequence of versions, if [Options].OneOrder applies only to the keys with the same Order.
+	// Order names the sequence of versions, if [guaranteeOptions].OneOrder applies only to the keys with the same Order.
 	Order string
 }
 
-// Options select the order of versions and the reported violations.
-type Options struct {
+// guaranteeOptions select the order of versions and the reported violations.
+type guaranteeOptions struct {
 	// OneOrder: all keys share one sequence of versions, such as the revisions of a store. Then a write
 	// must also be newer than what the session read and wrote of other keys. Reads are still compared by
 	// key: the newest version of a key may be old.
@@ -72,18 +72,18 @@ type result struct {
 	Compared   map[Guarantee]int // operations that were compared with an earlier one
 }
 
-// Checker compares each operation with the earlier ones of its session. Each operation counts at most
-// once for a guarantee, compared with the newest earlier version. A Checker belongs to one goroutine.
-type Checker struct {
-	options  Options
+// guaranteeChecker compares each operation with the earlier ones of its session. Each operation counts at most
+// once for a guarantee, compared with the newest earlier version. A guaranteeChecker belongs to one goroutine.
+type guaranteeChecker struct {
+	options  guaranteeOptions
 	sessions map[int]*session
 	added    int
 	found    result
 }
 
-// New returns a Checker without operations.
-func New(options Options) *Checker {
-	c := &Checker{options: options, sessions: make(map[int]*session),
+// newGuaranteeChecker returns a guaranteeChecker without operations.
+func newGuaranteeChecker(options guaranteeOptions) *guaranteeChecker {
+	c := &guaranteeChecker{options: options, sessions: make(map[int]*session),
 		found: result{Counts: make(map[Guarantee]int), Compared: make(map[Guarantee]int)}}
 	if c.options.Keep <= 0 {
 		c.options.Keep = 10
@@ -94,7 +94,7 @@ func New(options Options) *Checker {
 // session is the state of a session.
 type session struct {
 	keys map[string]newest
-	all  map[string]newest // of all keys, by Op.Order
+	all  map[string]newest // of all keys, by sessionOp.Order
 }
 
 // newest has the operations with the greatest versions so far.
@@ -108,13 +108,13 @@ type known struct {
 }
 
 // Result returns the result so far.
-func (c *Checker) Result() result { return c.found }
+func (c *guaranteeChecker) Result() result { return c.found }
 
 // End removes a session without further operations.
-func (c *Checker) End(session int) { delete(c.sessions, session) }
+func (c *guaranteeChecker) End(session int) { delete(c.sessions, session) }
 
 // Add compares the next operation of a session.
-func (c *Checker) Add(op Op) {
+func (c *guaranteeChecker) Add(op sessionOp) {
 	if c.added++; op.Version == unknown {
 		return
 	}
@@ -144,7 +144,7 @@ func (c *Checker) Add(op Op) {
 }
 
 // add adds an operation, unless one of its kind is newer.
-func (n *newest) add(op *Op, number int) {
+func (n *newest) add(op *sessionOp, number int) {
 	at := &n.read
 	if op.Write {
 		at = &n.write
@@ -156,7 +156,7 @@ func (n *newest) add(op *Op, number int) {
 
 // compare compares an operation with an earlier one: a read may return the same version, a write must
 // create a newer one.
-func (c *Checker) compare(g Guarantee, earlier known, later *Op) {
+func (c *guaranteeChecker) compare(g Guarantee, earlier known, later *sessionOp) {
 	if earlier.number == 0 {
 		return
 	}
@@ -168,13 +168,13 @@ func (c *Checker) compare(g Guarantee, earlier known, later *Op) {
 	if c.found.Counts[g] > c.options.Keep {
 		return
 	}
-	before := Op{Key: earlier.key, Version: earlier.version, Write: g == ReadYourWrites || g == MonotonicWrites}
+	before := sessionOp{Key: earlier.key, Version: earlier.version, Write: g == ReadYourWrites || g == MonotonicWrites}
 	c.found.Violations = append(c.found.Violations, violation{Guarantee: g, Earlier: earlier.number - 1,
 		Later: c.added - 1, Text: fmt.Sprintf(
 			"session %d %s, and then %s", later.Session, before.text(), later.text())})
 }
 
-func (o *Op) text() string {
+func (o *sessionOp) text() string {
 	if o.Write {
 		return fmt.Sprintf("wrote version %d of %s", o.Version, o.Key)
 	}

@@ -33,7 +33,7 @@ func (s *Sessions) CheckFile(ctx context.Context, run *checkers.Run, path string
 // client may have deleted to deleted, and takes a read that finds nothing there for one without a revision. That rests
 // on the recorded delete: if a key was never deleted, a read that finds nothing counts as older than every write.
 func compareSessions(run *checkers.Run, all source, deleted map[string]bool) (_ result, known int, err error) {
-	checker := New(Options{OneOrder: true})
+	checker := newGuaranteeChecker(guaranteeOptions{OneOrder: true})
 	several := judging.AllowedValues(run, 0)("") > 1
 	err = all(func(op *histories.Operation) {
 		if op.F == "delete" && op.Type != histories.Fail {
@@ -97,13 +97,13 @@ func (s *Sessions) judge(run *checkers.Run, all source) (checkers.Result, error)
 func guaranteed(op *histories.Operation) bool { return op.Type == histories.OK && !op.Stale }
 
 // seen returns the version that an operation read or wrote.
-func seen(op *histories.Operation) Op {
+func seen(op *histories.Operation) sessionOp {
 	reads := op.F == "read"
 	version := op.Revision
 	if version <= 0 && (!reads || !op.Output.IsNil()) { // An empty read is older than all writes.
 		version = unknown
 	}
-	return Op{Session: op.Process, Key: op.Key, Write: !reads, Version: version}
+	return sessionOp{Session: op.Process, Key: op.Key, Write: !reads, Version: version}
 }
 
 // concerned returns the operations of violations, by their index in the checker's input.

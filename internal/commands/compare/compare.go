@@ -10,12 +10,15 @@ import (
 	"io"
 	"time"
 
+	"path/filepath"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/commands/suite"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search"
 	"github.com/capsize-raft/capsize/reports"
@@ -247,4 +250,17 @@ func (c *comparer) calibrateAndTestRules(ctx context.Context, i int, seed uint64
 		system.Election = result.Calibration.Election
 	}
 	return harness.Status(result.Status)
+}
+
+// Save writes comparison.json, comparison.html and summary.md to a new directory, and returns the path of the page.
+func Save(runs string, c *results.Comparison) (string, error) {
+	dir, err := rundir.NewTimeDirectory(runs, "comparison", time.Now())
+	if err != nil {
+		return "", err
+	}
+	if err := rundir.WriteJSON(filepath.Join(dir, "comparison.json"), c); err != nil {
+		return "", fmt.Errorf("save the comparison: %w", err)
+	}
+	page := filepath.Join(dir, "comparison.html")
+	return page, publish.PageAndSummary(page, c)
 }

@@ -8,10 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"fmt"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
@@ -177,4 +180,26 @@ func (s *sequence) record(e histories.Event) histories.Event {
 	e.Index, e.Time = len(s.events), time.Since(s.started)
 	s.events = append(s.events, e)
 	return e
+}
+
+// ofLargeValues is the guarantee of a system that stores text.
+var ofLargeValues = guarantee{"large-values", "a read returns the text of the largest value unchanged", largeValues}
+
+func largeValues(ctx context.Context, b *bench) (Outcome, string) {
+	size := b.capabilities.Limits.ValueBytes
+	ctx = payload.WithExactSize(ctx, size)
+	return b.onFirstNode(ctx, func(c client, key string) (Outcome, string, error) {
+		value := b.value()
+		if _, err := c.put(ctx, key, value); err != nil {
+			return "", "", fmt.Errorf("put of %d bytes: %w", size, err)
+		}
+		got, err := c.get(ctx, key)
+		if err != nil {
+			return "", "", fmt.Errorf("get of %d bytes: %w", size, err)
+		}
+		if !got.Value.Equal(histories.Int(value)) {
+			return Broken, fmt.Sprintf("a text of %d bytes was acknowledged, but a read returned another value", size), nil
+		}
+		return Kept, fmt.Sprintf("%d bytes", size), nil
+	})
 }

@@ -77,7 +77,7 @@ func TestTheWatchesInAReportOfEtcdAreChecked(t *testing.T) {
 			}
 		}
 		var events []histories.Event
-		if _, err := files.Scan(dir, collect(&events)); err != nil {
+		if _, err := new(files.Reader).Scan(dir, collect(&events)); err != nil {
 			t.Fatal(err)
 		}
 		results := judging.JudgeAll(t.Context(), &checkers.Run{History: events}, EtcdCheckers(events, checkers.Limits{}))

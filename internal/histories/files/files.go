@@ -21,14 +21,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 )
 
-// Scan reads the history in a file, or in the directory of a Jepsen test, event by event. Drains of queues remain: see
-// [jepsen.WithoutDrains]. Truncated describes an incomplete last line of a history.jsonl, which is ignored. Yield must
-// not keep the event. An error names the line.
-func Scan(path string, yield func(*histories.Event) error) (truncated string, err error) {
-	report, err := Reader{}.Scan(path, yield)
-	return report.Truncated, err
-}
-
 // Reader has what a user can say about the reading of a file.
 type Reader struct {
 	Mapping reading.Mapping
@@ -48,7 +40,8 @@ type Reader struct {
 // OwnFormat is the format that a [Reader] reports for a history.jsonl.
 const OwnFormat = "Capsize's history.jsonl"
 
-// Scan is like the function [Scan], and also reports how it read the file.
+// Scan reads the history in a file, or in the directory of a Jepsen test, event by event, and reports how it has read
+// it. Drains of queues remain: see [jepsen.WithoutDrains]. Yield must not keep the event. An error names the line.
 func (r Reader) Scan(path string, yield func(*histories.Event) error) (reading.Report, error) {
 	report, err := r.scan(path, yield)
 	if unreadable, ok := errors.AsType[*usertext.Error](err); ok {

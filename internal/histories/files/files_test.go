@@ -80,9 +80,9 @@ func TestOneHistoryIsReadFromEachKindOfFile(t *testing.T) {
 		}
 		for _, path := range []string{path, dir} { // the directory looks like that of a Jepsen test
 			var events []histories.Event
-			truncated, err := Scan(path, func(e *histories.Event) error { events = append(events, *e); return nil })
-			if err != nil || truncated != "" || len(events) != 2 || events[1].Type != histories.OK || events[0].F != "write" || events[0].Value.String() != `"grün"` {
-				t.Errorf("%s: %v %q: %+v", name, err, truncated, events)
+			report, err := new(Reader).Scan(path, func(e *histories.Event) error { events = append(events, *e); return nil })
+			if err != nil || report.Truncated != "" || len(events) != 2 || events[1].Type != histories.OK || events[0].F != "write" || events[0].Value.String() != `"grün"` {
+				t.Errorf("%s: %v %q: %+v", name, err, report.Truncated, events)
 			}
 		}
 	}
@@ -107,11 +107,11 @@ func TestOtherFilesAreRejectedWithTheReason(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Scan(path, func(*histories.Event) error { return nil }); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := new(Reader).Scan(path, func(*histories.Event) error { return nil }); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%.20q: %v, want %q", text, err, says)
 		}
 	}
-	if _, err := Scan(t.TempDir(), nil); err == nil || !strings.Contains(err.Error(), "history.edn") || IsStore(t.TempDir()) {
+	if _, err := new(Reader).Scan(t.TempDir(), nil); err == nil || !strings.Contains(err.Error(), "history.edn") || IsStore(t.TempDir()) {
 		t.Error(err)
 	}
 }
@@ -151,7 +151,7 @@ func TestAFileIsRefusedIfAPartOfAnEventOrOfItsEventsWouldBeIgnored(t *testing.T)
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		_, err := Scan(path, func(*histories.Event) error { return nil })
+		_, err := new(Reader).Scan(path, func(*histories.Event) error { return nil })
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%.200q: %v, want %q", content, err, says)
 		}
@@ -180,7 +180,7 @@ func TestInputBeyondTheLimitsIsRefusedInEveryFormat(t *testing.T) {
 		if err := os.WriteFile(path, []byte(zipped(t, c.first)+strings.Repeat(member, 1024)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Scan(path, func(*histories.Event) error { return nil }); err == nil || !strings.Contains(err.Error(), c.says) {
+		if _, err := new(Reader).Scan(path, func(*histories.Event) error { return nil }); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %.200v, want %q", name, err, c.says)
 		}
 	}
@@ -195,10 +195,10 @@ func TestAHistoryOfEtcdNeedsAllClients(t *testing.T) {
 		if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Scan(dir, ignore); err != nil {
+		if _, err := new(Reader).Scan(dir, ignore); err != nil {
 			t.Errorf("the directory with %s: %v", name, err)
 		}
-		if _, err := Scan(path, ignore); err == nil || !strings.Contains(err.Error(), "one client") {
+		if _, err := new(Reader).Scan(path, ignore); err == nil || !strings.Contains(err.Error(), "one client") {
 			t.Errorf("%s alone: %v", name, err)
 		}
 	}

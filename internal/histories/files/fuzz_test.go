@@ -39,7 +39,7 @@ func FuzzScan(f *testing.F) {
 				t.Fatal(err)
 			}
 			var lines []byte
-			_, err = Scan(path, func(e *histories.Event) error {
+			_, err = new(Reader).Scan(path, func(e *histories.Event) error {
 				lines = e.AppendJSON(lines)
 				return nil
 			})

@@ -8,6 +8,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
 	"github.com/capsize-raft/capsize/internal/findings/known"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
 // knownFinding is a finding with the entry by which it is known.
@@ -83,4 +84,18 @@ func withoutKnown(result checkers.Result, run *judged) (_ checkers.Result, famil
 		}
 	}
 	return result, familiar
+}
+
+// putEarlierCrashFirst moves the result of an unexpected exit to the front if the node exited before the violation that
+// would otherwise name the run. That violation may only be a consequence: without its leader, a follower serves old
+// values.
+func putEarlierCrashFirst(results []checkers.Result, run *checkers.Run) {
+	first := evidence.FirstFinding(run, evidence.Deciding(string(checkers.Invalid), results))
+	at := slices.IndexFunc(results, func(r checkers.Result) bool {
+		f := evidence.FirstFinding(run, &r)
+		return f.Exit != nil && f.Seen < first.Seen && r.EffectiveVerdict() == checkers.Invalid
+	})
+	if at >= 0 {
+		moveToFront(results, at)
+	}
 }

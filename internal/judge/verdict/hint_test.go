@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
+	"github.com/capsize-raft/capsize/internal/checkers/service"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
@@ -187,6 +188,25 @@ func TestAWriteIsNotLostIfAnotherNodeHasItInTheSameRoundOfFinalReads(t *testing.
 		}
 		if got := s.hint(t, &linearizability.Checker{Object: linearizability.Register}); !strings.HasPrefix(got, want) {
 			t.Errorf("with reads %s apart: %s", gap, got)
+		}
+	}
+}
+
+func TestOnlyTheUserOfASystemFileIsToldOfItsKeys(t *testing.T) {
+	for _, hasFile := range []bool{true, false} {
+		run := &rundir.Run{Facts: rundir.Facts{Nodes: []string{"n1"}, StatusAdvice: "own words"}}
+		run.History = new(histories.History)
+		o := Options{HasSystemFile: hasFile, QuorumServes: new(service.QuorumServes)}
+		if note := UncheckedNote(Judge(t.Context(), run, o).Results); strings.Contains(note, "system file") != hasFile {
+			t.Errorf("with a file: %v: %s", hasFile, note)
+		}
+		for _, isUnknown := range []bool{true, false} {
+			faults := checkers.Result{Evidence: &checkers.FaultsEvidence{Landed: 1, LeaderUnknown: isUnknown}}
+			note := strings.Join(leaderNotes(&run.Facts, []checkers.Result{faults}, o), "")
+			if strings.Contains(note, "system file") != (isUnknown && hasFile) ||
+				strings.Contains(note, "own words") != (isUnknown && !hasFile) {
+				t.Errorf("with a file: %v, and an unknown leader: %v: %q", hasFile, isUnknown, note)
+			}
 		}
 	}
 }

@@ -468,3 +468,16 @@ func callWithin[A any](
 
 // everywhere calls do for all nodes in parallel.
 func (c *Controller) everywhere(do func(node string) error) error { return wait.ForEach(c.Nodes(), do) }
+
+// HasLostAgent reports whether the connection to some agent has broken. A nil controller has no agents.
+func (c *Controller) HasLostAgent() bool {
+	if c == nil {
+		return false
+	}
+	for _, agent := range c.agents {
+		if agent.Load().isBroken() {
+			return true
+		}
+	}
+	return false
+}

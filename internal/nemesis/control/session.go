@@ -351,3 +351,11 @@ func (s *session) abandon(ctx context.Context) error {
 		return fmt.Errorf("agent on %s: its session does not end: %w", s.node, ctx.Err())
 	}
 }
+
+// AgentError reports that an agent has rejected a request, or has not answered.
+type AgentError struct{ error }
+
+func (e AgentError) Unwrap() error { return e.error }
+
+// OfHarness marks the error as one for which the system under test is not to blame.
+func (AgentError) OfHarness() {}

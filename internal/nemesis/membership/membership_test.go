@@ -11,6 +11,7 @@ import (
 
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nemesis/control"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -340,5 +341,15 @@ func TestNoChangeIsRepeatedAfterTheRunWasStopped(t *testing.T) {
 				t.Errorf("after %q it took %s: %v", ready, took, err)
 			}
 		})
+	}
+}
+
+func TestTheSystemIsNotBlamedForAFailedAgent(t *testing.T) {
+	if _, blamed := faultspec.IsStall(stalled(errors.New("no leader"), "n1")); !blamed {
+		t.Error("an error of the system is no stall")
+	}
+	ofAgent := errors.Join(errors.New("start n1"), control.AgentError{})
+	if _, blamed := faultspec.IsStall(stalled(ofAgent, "n1")); blamed {
+		t.Error("an error of an agent is a stall")
 	}
 }

@@ -108,10 +108,13 @@ func commandOf(args []string) func() error {
 	case len(args) == 3 && args[0] == overwriteCommand:
 		return func() error { return overwrite(args[1], args[2]) }
 	case len(args) == 1 && args[0] == idleCommand:
-		return func() error { return idle(0) }
+		return commandOf([]string{idleCommand, "0"})
 	case len(args) == 2 && args[0] == idleCommand:
 		if limit, err := time.ParseDuration(args[1]); err == nil {
-			return func() error { return idle(limit) }
+			return func() error {
+				ignoreChildren()
+				return idle(limit)
+			}
 		}
 	}
 	return nil

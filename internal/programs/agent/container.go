@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/platform"
 )
 
-// hostCommand is the argument with which the agent's program calls Serve.
+// hostCommand is the argument with which the agent's program calls [serveSSH].
 const hostCommand = "host"
 
 const (

@@ -14,7 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/wait"
 )
 
-// idleCommand is the argument with which the agent's program calls Idle.
+// idleCommand is the argument with which the agent's program calls [idle].
 const idleCommand = "idle"
 
 const idlePoll = time.Second
@@ -22,7 +22,6 @@ const idlePoll = time.Second
 // idle keeps a container running until SIGTERM or SIGINT. With a limit other than 0 it also returns, with an error,
 // when no process has called [serveSSH] for that long, so that the container of a killed checker ends by itself.
 func idle(limit time.Duration) error {
-	ignoreChildren()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
 	defer stop()
 	for served := time.Now(); wait.Sleep(ctx, idlePoll); {
@@ -35,7 +34,7 @@ func idle(limit time.Duration) error {
 	return nil
 }
 
-// isServing reports whether a process runs a program of this name with the argument HostCommand.
+// isServing reports whether a process runs a program of this name with the argument [hostCommand].
 func isServing() bool {
 	files, _ := filepath.Glob("/proc/[0-9]*/cmdline") // the pattern is valid
 	return slices.ContainsFunc(files, func(file string) bool {

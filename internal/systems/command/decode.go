@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/usertext"
+	"go.yaml.in/yaml/v4"
 )
 
 // decode returns an answer for templates: decoded JSON, or a string.
@@ -77,4 +78,16 @@ func readFields(decoder *jsontext.Decoder) (map[string]any, error) {
 			return nil, err
 		}
 	}
+}
+
+// Models are the names of consistency models. A file may have a single name instead of a list.
+type Models []string
+
+// UnmarshalYAML accepts a name or a list.
+func (m *Models) UnmarshalYAML(node *yaml.Node) error {
+	if node.Kind == yaml.ScalarNode {
+		*m = Models{node.Value}
+		return nil
+	}
+	return node.Decode((*[]string)(m))
 }

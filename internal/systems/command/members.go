@@ -36,7 +36,7 @@ type Members struct {
 	Exits string `yaml:"exits,omitempty"`
 	// NoStatusWhenRemoved is true if a node must not be asked for its status during its removal.
 	NoStatusWhenRemoved bool `yaml:"no-status-when-removed,omitempty"`
-	// Timeout replaces AdminTimeout for the calls under `members`, and for `transfer`.
+	// Timeout replaces `admin-timeout` for the calls under `members`, and for `transfer`.
 	Timeout time.Duration `yaml:"timeout,omitempty"`
 
 	exits *regexp.Regexp

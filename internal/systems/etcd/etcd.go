@@ -408,3 +408,15 @@ var joinErrors = regexp.MustCompile(`error validating peerURLs|member count is u
 
 // leaderLine matches the log line of a new leader. etcd's status has leader and term from different times.
 var leaderLine = regexp.MustCompile(`\b[0-9a-f]+ became leader at term (\d+)`)
+
+// limits returns the defaults of --max-request-bytes and --max-txn-ops, unless an argument changes a limit. A request
+// also has a key and a header. An append has at most 1 MiB of entries.
+func (s *System) limits() systems.Limits {
+	changesLimit := func(argument string) bool {
+		return strings.Contains(argument, "-max-") || strings.Contains(argument, "-quota-")
+	}
+	if slices.ContainsFunc(s.arguments, changesLimit) {
+		return systems.Limits{}
+	}
+	return systems.Limits{ValueBytes: 3<<19 - 256, Operations: 128, BatchBytes: 1 << 20}
+}

@@ -1,6 +1,6 @@
 package library
 
-// This file describes the Raft library hashicorp/raft.
+// This file describes the Raft libraries around which Capsize has a node.
 
 import (
 	_ "embed"
@@ -59,4 +59,61 @@ func companions(release string) []string {
 // SimulatedHashicorp is the [systems.Simulated] of [Hashicorp].
 func SimulatedHashicorp(setup systems.Setup) (systems.System, systems.Groups, error) {
 	return Hashicorp.Simulated(setup)
+}
+
+//go:embed etcdraft.yaml
+var etcdRaftFile []byte
+
+// EtcdRaft is go.etcd.io/raft with the key-value store of node/.
+var EtcdRaft = Library{
+	Name: "etcd-raft", Module: "go.etcd.io/raft/v3", Node: "systems/etcdraft/node", File: etcdRaftFile,
+	Habits: Habits{
+		"joint":                {"auto", "implicit", "explicit", "lasting"},
+		"async-storage-writes": {"false", "false", "true"},
+		"demote-by-removal":    {"false", "true"},
+		"tight-limits":         {"false", "false", "true"},
+		"raft-node":            {"false", "true"},
+		"repeat-reads":         {"false", "false", "true"},
+		"message-fault": messageFaults("MsgApp", "MsgAppResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgSnap",
+			"MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp", "MsgReadIndex", "MsgReadIndexResp", "MsgTimeoutNow"),
+		// Most tests have streams, which are faster. They are not the default, so that saved tests keep their histories.
+		"streams": append([]string{"false"}, slices.Repeat([]string{"true"}, 15)...),
+	},
+	Release: "v3.7.0", ReleaseOf: etcdRaftReleaseOf,
+}
+
+// etcdRaftReleaseOf recognizes the API of v3.6 by the package that has generated its messages.
+func etcdRaftReleaseOf(dir string) string {
+	if workcopy.Required(dir, "github.com/gogo/protobuf") != "" {
+		return "v3.6.0"
+	}
+	return ""
+}
+
+// SimulatedEtcdRaft is the [systems.Simulated] of [EtcdRaft].
+func SimulatedEtcdRaft(setup systems.Setup) (systems.System, systems.Groups, error) {
+	return EtcdRaft.Simulated(setup)
+}
+
+//go:embed dragonboat.yaml
+var dragonboatFile []byte
+
+//go:embed dragonboat-groups.yaml
+var dragonboatGroupsFile []byte
+
+// Dragonboat is dragonboat, which runs many Raft groups in one process, with the key-value store of node/.
+var Dragonboat = Library{
+	Name: "dragonboat", Module: "github.com/lni/dragonboat/v4", Node: "systems/dragonboat/node", File: dragonboatFile,
+	Release: "v4.0.0-20250723143628-076c7f6497dc", GroupsFile: dragonboatGroupsFile, SingleChanges: true,
+	Habits: Habits{
+		"backlog":            {"0s", "0s", "0s", "200ms", "1500ms"}, // the stalls of its leaders are not shortened
+		"pre-vote":           {"true", "true", "false"},             // the library does not allow a mixture
+		"concurrent-machine": {"false", "true"},
+		"snappy":             {"false", "false", "true"},
+	},
+}
+
+// SimulatedDragonboat is the [systems.Simulated] of [Dragonboat].
+func SimulatedDragonboat(setup systems.Setup) (systems.System, systems.Groups, error) {
+	return Dragonboat.Simulated(setup)
 }

@@ -182,3 +182,7 @@ func (s *System) open(c clusters.Cluster, node string) *client {
 
 // replicas returns the number of replicas of a bucket, which is odd.
 func replicas(nodes int) int { return min(nodes-1+nodes%2, MaxReplicas) }
+
+// limits has the default of max_payload, less some room for headers. NATS documents no size of a batch, so that is
+// twice the largest message.
+var limits = systems.Limits{ValueBytes: 1<<20 - 256, BatchBytes: 2 << 20}

@@ -87,3 +87,10 @@ func (m *modelStates) number(state any, set mark) int32 {
 const stateBytes = 96
 
 func (m *modelStates) bytes() int64 { return stateBytes * int64(len(m.known)) }
+
+// optional makes the unfinished operations of any states optional, without knowing which of them could help.
+type optional struct{ states }
+
+func (optional) placed(int)     {}
+func (optional) taken(int)      {}
+func (optional) worth(int) bool { return true }

@@ -7,8 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"slices"
+
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/instrument/edit"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 // A later log store would raise v1.3.4 to a later release.
@@ -54,5 +57,26 @@ func TestTheDefaultReleaseIsTheSameProgramIfAPlanNamesIt(t *testing.T) {
 	named, err := Hashicorp.Source(t.Context(), "../../..", Hashicorp.Release)
 	if err != nil || named.ModFile != "" || named.Tags != "" {
 		t.Errorf("the source is %+v: %v", named, err)
+	}
+}
+
+// [Library.Spec] relies on this test, and does not try the settings itself.
+func TestTheFileOfEachLibraryWorksWithEachValueOfItsSettings(t *testing.T) {
+	for _, name := range []string{"dragonboat", "etcdraft", "hashicorp"} {
+		file, err := os.ReadFile(name + ".yaml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := command.Parse(name, slices.Concat(file, storeFile), "."); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestOnlyHabitsAreFlags(t *testing.T) {
+	l := Library{Habits: Habits{"reads": {"log", "verify"}}}
+	flags, others := l.separateHabits([]string{"backlog=1s", "reads=verify", "tick=5"})
+	if !slices.Equal(flags, []string{"-backlog=1s", "-reads=verify"}) || !slices.Equal(others, []string{"tick=5"}) {
+		t.Errorf("flags %q, other settings %q", flags, others)
 	}
 }
