@@ -16,22 +16,22 @@ import (
 	"math"
 )
 
-// Guarantee is one of the four guarantees.
-type Guarantee string
+// guarantee is one of the four guarantees.
+type guarantee string
 
 const (
 	// MonotonicReads: a read returns no older version than an earlier read of the session.
-	MonotonicReads Guarantee = "monotonic-reads"
+	MonotonicReads guarantee = "monotonic-reads"
 	// ReadYourWrites: a read returns no older version than an earlier write of the session.
-	ReadYourWrites Guarantee = "read-your-writes"
+	ReadYourWrites guarantee = "read-your-writes"
 	// MonotonicWrites: a write creates a newer version than an earlier write of the session.
-	MonotonicWrites Guarantee = "monotonic-writes"
+	MonotonicWrites guarantee = "monotonic-writes"
 	// WritesFollowReads: a write creates a newer version than an earlier read of the session returned.
-	WritesFollowReads Guarantee = "writes-follow-reads"
+	WritesFollowReads guarantee = "writes-follow-reads"
 )
 
 // guarantees lists all of them, in the order of the paper.
-var guarantees = []Guarantee{ReadYourWrites, MonotonicReads, WritesFollowReads, MonotonicWrites}
+var guarantees = []guarantee{ReadYourWrites, MonotonicReads, WritesFollowReads, MonotonicWrites}
 
 // unknown is the version of an operation to ignore: an indeterminate write, or any operation with an
 // unknown version.
@@ -59,7 +59,7 @@ type guaranteeOptions struct {
 
 // violation is two operations of a session with versions in the wrong order.
 type violation struct {
-	Guarantee Guarantee
+	Guarantee guarantee
 	Earlier   int // the operations, by their number from 0
 	Later     int
 	Text      string
@@ -68,8 +68,8 @@ type violation struct {
 // result is the result of a check. Without violations, every session observed what it should.
 type result struct {
 	Violations []violation
-	Counts     map[Guarantee]int // violations, including those without an explanation
-	Compared   map[Guarantee]int // operations that were compared with an earlier one
+	Counts     map[guarantee]int // violations, including those without an explanation
+	Compared   map[guarantee]int // operations that were compared with an earlier one
 }
 
 // guaranteeChecker compares each operation with the earlier ones of its session. Each operation counts at most
@@ -84,7 +84,7 @@ type guaranteeChecker struct {
 // newGuaranteeChecker returns a guaranteeChecker without operations.
 func newGuaranteeChecker(options guaranteeOptions) *guaranteeChecker {
 	c := &guaranteeChecker{options: options, sessions: make(map[int]*session),
-		found: result{Counts: make(map[Guarantee]int), Compared: make(map[Guarantee]int)}}
+		found: result{Counts: make(map[guarantee]int), Compared: make(map[guarantee]int)}}
 	if c.options.Keep <= 0 {
 		c.options.Keep = 10
 	}
@@ -156,7 +156,7 @@ func (n *newest) add(op *sessionOp, number int) {
 
 // compare compares an operation with an earlier one: a read may return the same version, a write must
 // create a newer one.
-func (c *guaranteeChecker) compare(g Guarantee, earlier known, later *sessionOp) {
+func (c *guaranteeChecker) compare(g guarantee, earlier known, later *sessionOp) {
 	if earlier.number == 0 {
 		return
 	}

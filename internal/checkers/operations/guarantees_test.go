@@ -27,7 +27,7 @@ func TestEachGuaranteeIsFoundBroken(t *testing.T) {
 		what    string
 		ops     []sessionOp
 		options guaranteeOptions
-		want    Guarantee
+		want    guarantee
 		text    string
 	}{
 		{"a read goes back", []sessionOp{read(1, "x", 5), read(1, "x", 4)}, guaranteeOptions{}, MonotonicReads, "session 1 read version 5 of x, and then read version 4 of x"},

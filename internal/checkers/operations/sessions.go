@@ -9,7 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
 )
 
-// Sessions checks the four session guarantees of each process by the revisions in the answers: see [Guarantee].
+// Sessions checks the four session guarantees of each process by the revisions in the answers: see [guarantee].
 // Linearizability implies them, but this check uses another algorithm. It ignores reads that may be stale.
 type Sessions struct{}
 
