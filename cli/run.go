@@ -23,7 +23,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/marks"
-	"github.com/capsize-raft/capsize/internal/search"
+	"github.com/capsize-raft/capsize/internal/search/followup"
 	"github.com/capsize-raft/capsize/reports"
 	"github.com/capsize-raft/capsize/systems"
 )
@@ -375,7 +375,7 @@ func compareWithRelease(cmd *cobra.Command, report *reports.Run) {
 	if isQuiet(cmd) {
 		return
 	}
-	answer := search.OnRelease(cmd.Context(), harness.Runner{}, harness.Directory(report.Dir), cmd.ErrOrStderr())
+	answer := followup.OnRelease(cmd.Context(), harness.Runner{}, harness.Directory(report.Dir), cmd.ErrOrStderr())
 	if answer != "" {
 		_ = printResult(textOutput(cmd), mask.Lines("  release  "+answer)+"\n") // The verdict stands without it.
 	}

@@ -100,8 +100,8 @@
     to most of its tests.
   notes:
     - "results: with known findings"
-    - "search: a failure counts as the known finding %q"
-    - "search: the release %s failed %d of %s with"
+    - "followup: a failure counts as the known finding %q"
+    - "followup: the release %s failed %d of %s with"
     - "tally: known findings in"
     - "verdict: %s of %s, such as: %s; %s"
     - "verdict: No new violation until %s, when the known"
@@ -454,15 +454,15 @@
     - "search: real processes do not record which changed lines"
     - "search: the first test with a warning of the"
     - "search: the system was built from"
-    - "search: what the failed tests have in common was"
+    - "followup: what the failed tests have in common was"
 - not-valid: >-
     A worker, a build or a test has failed or is stuck, which the tally counts against the whole search.
   notes:
     - "cli: explore adds mask.Lines(err.Error())"
     - "cli: note: the harness will fail in %d of"
     - "jobs: Exploration adds r.lost"
-    - "search: a finding does not count as known: %s"
-    - "search: compareWithRelease adds err"
+    - "followup: a finding does not count as known: %s"
+    - "followup: compare adds err"
     - "search: reportStuck adds rundir.Warning{…}"
     - "tally: the search or its results are incomplete"
 
@@ -537,6 +537,7 @@
     - "search: warn adds rundir.Warning{…}"
     - "search: warn adds text"
     - "simulation: logRemarks adds warning: + warning"
+    - "trial: Note adds fmt.Sprintf(format, args...)"
     - "simulator: note adds secrets.Hide(fmt.Sprintf(format, args...))"
     - "tally: Merge adds other.leftOut"
     - "verdict: UncheckedNote adds strings.Join(parts, ; )"

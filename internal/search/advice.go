@@ -42,7 +42,7 @@ func (c *conclusion) wasTooShort() bool {
 
 // abilityAdvice returns the keys with which a system file could describe more of what its system can do and promises.
 func (c *conclusion) abilityAdvice() (advice []string) {
-	judgesIndexes := !c.ignoresIndexes && !c.subject.Plan.IgnoreIndexes
+	judgesIndexes := !c.ledger.ignoresIndexes && !c.subject.Plan.IgnoreIndexes
 	isMostlyWithoutIndexes := 2*c.ledger.coverage.needs[checkers.NeedIndexes] > c.ledger.result.Tests
 	if judgesIndexes && isMostlyWithoutIndexes {
 		advice = append(advice, "`last` and `commit` in `status`, which reveal "+

@@ -13,7 +13,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -46,10 +45,12 @@ func TestASearchWithoutABudgetTriesAllRulesFirstAndLeavesTimeForOtherTests(t *te
 			s := newSearchOf(Options{Parallel: 1, TriesAllRules: true, Out: &out}, tested)
 			s.driver.rules.EndCalibration(true /* isListed */, true /* hasServed */)
 			var played []string
-			s.driver.runTest = func(_, _ context.Context, _ sources.Source, test trial.Test) error {
+			s.driver.runTest = func(_, _ context.Context, test trial.Test) (*trial.Outcome, error) {
 				played = append(played, test.Rule())
 				time.Sleep(perRule)
-				return nil
+				o := subjecttest.Ran(t, "")
+				o.Test, o.Interrupted = test, true
+				return o, nil
 			}
 			if err := s.runAllRules(t.Context(), t.Context()); err != nil {
 				t.Fatal(err)

@@ -27,7 +27,8 @@ import (
 type calibrator struct {
 	subject *subject.Subject
 	ledger  *ledger
-	runner  *runner
+	// run runs one test, and waits for it.
+	run func(context.Context, trial.Test) (*trial.Outcome, error)
 	// parallel is the number of tests that will share the throughput of the system.
 	parallel int
 }
@@ -116,7 +117,7 @@ func isUntestable(calm *trial.Outcome) bool {
 // programs can spend most of a short test on their own start.
 func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 	t := trial.Test{Plan: c.subject.CalibrationPlan(), Role: trial.Calibration}
-	calm, err := c.runner.runWithRetry(ctx, t)
+	calm, err := c.run(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -124,10 +125,10 @@ func (c *calibrator) runCalm(ctx context.Context) (*trial.Outcome, error) {
 	if !isHealthy || calm.Operations().OK >= minMeasured || calm.Interrupted {
 		return calm, nil
 	}
-	discard(calm.Run.Dir)
+	trial.Discard(calm.Run.Dir)
 	const timeLimitGrowth = 4
 	t.Plan.TimeLimit *= timeLimitGrowth
-	return c.runner.runWithRetry(ctx, t)
+	return c.run(ctx, t)
 }
 
 // measurementsOf returns what a test without faults shows about the system, which is everything but its election time.
@@ -168,7 +169,7 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 		// which forbids it.
 		HasFailovers: c.subject.OnlyRules == nil,
 	}
-	o, err := c.runner.runWithRetry(ctx, t)
+	o, err := c.run(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -178,7 +179,7 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{declared.Pairs})
 	}
 	for _, e := range pairs.Events(o.Run.History, pairs.Found) {
-		c.ledger.say("%s", e.Error)
+		c.ledger.console.Sayf("%s", e.Error)
 	}
 	c.ledger.use(o, sources.CountIfTested(o))
 	return nil
@@ -186,8 +187,6 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 
 // apply passes the measurements to the subject and the result.
 func (c *calibrator) apply(measured results.Calibration) {
-	c.ledger.mu.Lock()
-	defer c.ledger.mu.Unlock()
 	c.subject.ApplyCalibration(measured, c.parallel)
 	c.ledger.result.Calibration = c.subject.Calibration
 }
@@ -221,7 +220,7 @@ func (c *calibrator) measureElection(
 			c.ledger.note("no other node served within %s of a pause, and the budget was too short to wait longer", waited)
 			return 0, nil
 		}
-		paused, err := c.runner.runWithRetry(ctx, trial.Test{Plan: plan, Faults: faults, Role: trial.Calibration})
+		paused, err := c.run(ctx, trial.Test{Plan: plan, Faults: faults, Role: trial.Calibration})
 		if err != nil {
 			return 0, err
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -23,8 +24,6 @@ type conclusion struct {
 	namedRules []string
 	// undecidedRules names the rules that no attempt has tested in full.
 	undecidedRules []string
-	// ignoresIndexes is true if a test has refuted the indexes in the statuses.
-	ignoresIndexes bool
 	// hasPreloaded is true if a test has begun with a large state.
 	hasPreloaded bool
 	// repeatsFailure is true if the tests are variants of one that has failed.
@@ -103,5 +102,5 @@ func (c *conclusion) nameChangedLines(f *results.Failure) error {
 	if err := facts.Save(dir); err != nil {
 		return err
 	}
-	return redescribe(c.subject.Runner, f, dir)
+	return trial.Redescribe(c.subject.Runner, f, dir)
 }

@@ -14,10 +14,6 @@ import (
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
-// maxTemplates bounds the templates that a search remembers, so no more than that are read from one log either. A
-// template is a pattern for the log lines that differ only in their numbers. Further templates are not counted.
-const maxTemplates = 2000
-
 // eventCounter counts the states and events of all tests, so that later tests can aim their faults at the rare ones.
 type eventCounter struct {
 	*coverage.Counter
@@ -139,13 +135,13 @@ func (c *eventCounter) addEvents(o *trial.Outcome, seen observation, isCalm bool
 }
 
 // frequencyOf returns the frequency of an event, and creates it if the event is new. It returns nil for a new log line
-// if there are maxTemplates already.
+// if there are coverage.MaxTemplates already.
 func (c *eventCounter) frequencyOf(trigger schedule.Trigger) *frequency {
 	if f := c.triggers[trigger]; f != nil {
 		return f
 	}
 	if trigger.Log != "" {
-		if c.Templates >= maxTemplates {
+		if c.Templates >= coverage.MaxTemplates {
 			return nil
 		}
 		c.Templates++

@@ -16,14 +16,15 @@ import (
 // A driver starts the tests of the sources in the turns that [driver.phases] gives them.
 //
 // Its methods take two contexts. budget ends when the time of the search is over, after which no test begins. ctx
-// outlasts it, and bounds the few tests that must finish even then. See [runner.runAndRecord].
+// outlasts it, and bounds the few tests that must finish even then. See [runner.runInFull].
 type driver struct {
 	subject *subject.Subject
 	ledger  *ledger
 	testers *testers
-	// runTest runs a test of a source, and passes its outcome to the source and the ledger. It is
-	// [runner.runAndRecord], except in unit tests, which have no cluster.
-	runTest func(ctx, budget context.Context, source sources.Source, t trial.Test) error
+	// runTest runs a test in a goroutine of its own. It is [search.runTest], except in unit tests.
+	runTest func(ctx, budget context.Context, t trial.Test) (*trial.Outcome, error)
+	// startTests has the values for which a start test has begun.
+	startTests map[string]bool
 
 	// These sources are also used before or after the phases.
 	rules       *rulelist.Source
@@ -42,10 +43,7 @@ func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
 	for _, p := range phases {
 		d.startRounds(ctx, budget, p)
 	}
-	err := d.testers.group.Wait()
-
-	d.ledger.mu.Lock()
-	defer d.ledger.mu.Unlock()
+	err := d.testers.awaitAll()
 	reported := make(map[sources.Source]bool)
 	for _, p := range phases {
 		for _, t := range slices.Concat(p.main, p.extra) {
@@ -63,7 +61,7 @@ func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
 // the budget ends, the phase does not continue, or no main source starts a test.
 func (d *driver) startRounds(ctx, budget context.Context, p phase) {
 	for round := 0; d.awaitAdmission(budget); round++ {
-		if !d.ledger.ask(func() bool { return p.continues(round) }) {
+		if !p.continues(round) {
 			return
 		}
 		hasStarted := false
@@ -81,24 +79,20 @@ func (d *driver) startRounds(ctx, budget context.Context, p phase) {
 
 // startIfDue starts the next test of a source if its turn is due, and reports whether it has started one.
 func (d *driver) startIfDue(ctx, budget context.Context, t *turn, round int) bool {
-	isDue := d.ledger.ask(func() bool { return t.isDue(round, t.begun) })
+	isDue := t.isDue(round, t.begun)
 	if !isDue || !d.awaitAdmission(budget) || !d.hasTimeFor(t.elections) {
 		return false
 	}
-	source := t.source
-	next, err := d.ledger.next(source)
-	if next == nil && err == nil {
+	next, err := t.source.Next()
+	if err != nil {
+		d.testers.fail(err)
+	}
+	if next == nil || err != nil {
 		return false
 	}
-	// An error of the source takes the place of its test, so that it ends the search as the error of a test does.
 	d.isAdmitted = false
 	t.begun++
-	d.start(func() error {
-		if err != nil {
-			return err
-		}
-		return d.runTest(ctx, budget, source, *next)
-	})
+	d.startFrom(ctx, budget, t.source, *next)
 	return true
 }
 
@@ -117,18 +111,32 @@ func (d *driver) hasTimeFor(elections int) bool {
 	if elections == 0 || !d.subject.Timing.WallClock {
 		return true
 	}
-	d.ledger.mu.Lock()
-	defer d.ledger.mu.Unlock()
 	return d.subject.Left() >= d.ledger.MeanOverhead()+time.Duration(elections)*d.subject.System.Election
 }
 
-// start runs a test in the background. Its error ends the search.
-func (d *driver) start(test func() error) {
-	d.testers.start(func() error {
-		err := test()
-		if err != nil {
-			d.ledger.stop()
+// start begins a test, and passes its outcome to handle in the goroutine of the search.
+func (d *driver) start(ctx, budget context.Context, t trial.Test, handle func(*trial.Outcome)) {
+	t.Plan.IgnoreIndexes = t.Plan.IgnoreIndexes || d.ledger.ignoresIndexes
+	run := func() (*trial.Outcome, error) { return d.runTest(ctx, budget, t) }
+	d.testers.start(run, func(o *trial.Outcome) {
+		d.ledger.notice(o)
+		handle(o)
+	})
+}
+
+// startFrom begins the test of a source, which decides what the ledger does with the outcome. The start test after a
+// failed start ends only with ctx, because without it a bug would pass as an undecided test.
+func (d *driver) startFrom(ctx, budget context.Context, source sources.Source, t trial.Test) {
+	d.start(ctx, budget, t, func(o *trial.Outcome) {
+		observe := func() { d.ledger.use(o, source.Observe(o)) }
+		switch {
+		case !t.HasDrawnValues || o.Began() || o.Interrupted || o.Lost():
+			observe()
+		case len(d.subject.System.Settings) == 0 && len(d.subject.System.Sizes) == 0:
+			// The system promises no value, so the failed start cannot be a violation.
+			d.findCulprit(budget, o, observe)
+		default:
+			d.findCulprit(ctx, o, observe)
 		}
-		return err
 	})
 }

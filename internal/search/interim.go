@@ -3,7 +3,6 @@ package search
 import (
 	"encoding/json"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/files"
@@ -18,21 +17,18 @@ import (
 // interimInterval is the least time between two interim results, unless the second has a new failure.
 const interimInterval = 5 * time.Second
 
-// interim has the state of the publications. Its lock keeps them in order, and is taken before that of the ledger.
+// interim has the state of the publications.
 type interim struct {
 	// receive is [Options].Interim.
 	receive func(*results.Exploration)
 
-	mu sync.Mutex
 	// written is the time of the last result, and violations the number of its failures and suspects.
 	written    time.Time
 	violations int
 }
 
-// publishInterim writes the files of the search as they would be if it ended now. The caller must not hold the lock.
+// publishInterim writes the files of the search as they would be if it ended now.
 func (l *ledger) publishInterim() {
-	l.interim.mu.Lock()
-	defer l.interim.mu.Unlock()
 	result := l.interimResult()
 	if result == nil {
 		return
@@ -44,10 +40,8 @@ func (l *ledger) publishInterim() {
 	}
 }
 
-// interimResult returns a result that shares nothing mutable with the ledger, or nil if none is due. It takes the lock.
+// interimResult returns a result that shares nothing mutable with the ledger, or nil if none is due.
 func (l *ledger) interimResult() *results.Exploration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	violations := len(l.result.Failures) + len(l.result.Suspects)
 	if l.result.Dir == "" || violations == l.interim.violations && time.Since(l.interim.written) < interimInterval {
 		return nil
@@ -71,7 +65,7 @@ func (l *ledger) interimResult() *results.Exploration {
 		result.Headline = "No violation in " + words.Plural(result.Tests, "test")
 		result.InHeadline = results.InHeadline{}
 	}
-	result.Headline += " so far, after " + inSeconds(result.Spent) + l.ofLimit()
+	result.Headline += " so far, after " + words.Seconds(result.Spent) + l.ofLimit()
 	for i := range result.Failures {
 		result.Failures[i].Run = l.result.Failures[i].Run
 	}

@@ -1,32 +1,30 @@
 package search
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/base/progress"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/followup"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// A ledger adds up the outcomes of all tests, and prints the progress of the search.
+// A ledger adds up the outcomes of all tests, and prints the progress of the search. Like the subject and the sources,
+// it belongs to the goroutine that has called [Run].
 type ledger struct {
 	subject *subject.Subject
-	line    *progress.Line
+	console *followup.Console
 	// collects is true if the search continues after a violation.
 	collects bool
 	// after has the failures that do not end the search, because its night already knows them. It may be nil.
@@ -39,11 +37,8 @@ type ledger struct {
 	// stop ends the tests, including those that outlast the budget.
 	stop context.CancelFunc
 	// compared has the events of passed and failed tests, whose differences explain a failure.
-	compared comparedTests
+	compared followup.Contrast
 
-	// mu guards the fields below. While tests run, it also guards the subject and the sources, because an outcome
-	// changes them together with the result.
-	mu       sync.Mutex
 	result   results.Exploration
 	tally    tally.Tally
 	coverage *eventCounter
@@ -53,19 +48,16 @@ type ledger struct {
 	suspects []*trial.Outcome
 	// scriptFailures has an element for each of result.Failures, at the same index.
 	scriptFailures []scriptFailure
-	// timedCheckers says for each checker with a failure whether that failure depends on time.
-	timedCheckers map[string]bool
-	// comparisons has an element for each known finding that has excused a test of a working copy. Only the findings
-	// that are shipped with Capsize are included.
-	comparisons []*entryComparison
+	// excused has the tests of a working copy that a shipped entry has excused.
+	excused followup.Excused
+	// ignoresIndexes is true once a test has refuted the indexes in the statuses.
+	ignoresIndexes bool
 	// testingTime adds up the time from the first operation to the last final read of each test.
 	testingTime time.Duration
 	// overhead adds up the time for starting, stopping and judging the tests.
 	overhead time.Duration
 	// realTime adds up the real time of the tests.
 	realTime time.Duration
-	// longestTest is the duration of the longest test that has ended within the budget.
-	longestTest time.Duration
 	// lastRun is the directory of the last run that was kept.
 	lastRun string
 	// hasExample is true once a valid test with drawn faults was kept.
@@ -80,60 +72,34 @@ func newLedger(s *subject.Subject, o Options) *ledger {
 		interim:        interim{receive: o.Interim},
 		hasCalibration: !o.Near,
 		onProgress:     o.Progress,
-		line:           &progress.Line{Out: cmp.Or[io.Writer](o.Out, io.Discard), Terminal: o.Terminal},
-		compared:       comparedTests{failed: make(map[string]*contrastTests)},
+		console:        followup.NewConsole(o.Out, o.Terminal),
 		coverage:       newEventCounter(),
 		reach:          newReach(),
 		storage:        make(storage),
-		timedCheckers:  make(map[string]bool),
 	}
 }
 
-// ask calls question while it holds the lock, so that question can read the ledger, the subject and the sources.
-func (l *ledger) ask(question func() bool) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return question()
-}
-
-// next returns the next test of a source. It takes the lock.
-func (l *ledger) next(source sources.Source) (*trial.Test, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return source.Next()
-}
-
-// observe passes an outcome to its source, which decides what [ledger.use] does with it. It takes the lock.
-func (l *ledger) observe(source sources.Source, o *trial.Outcome) {
-	l.mu.Lock()
-	use := source.Observe(o)
-	l.mu.Unlock()
-	l.use(o, use)
-}
-
-// use counts, keeps or removes the run of a test. The caller must not hold the lock.
+// use counts, keeps or removes the run of a test.
 func (l *ledger) use(o *trial.Outcome, use sources.Use) {
 	switch use {
 	case sources.Count:
 		l.record(o)
 	case sources.Keep:
-		l.mu.Lock()
-		defer l.mu.Unlock()
 		l.keep(o)
 	case sources.Discard:
-		discard(o.Run.Dir)
+		trial.Discard(o.Run.Dir)
 	}
 }
 
-// MeanOverhead implements [drawn.Progress]. The caller must hold the lock.
+// MeanOverhead implements [drawn.Progress].
 func (l *ledger) MeanOverhead() time.Duration {
 	return l.overhead / time.Duration(max(1, l.tally.Tests()))
 }
 
-// meanTest returns how long a test has taken on average. The caller must hold the lock.
+// meanTest returns how long a test has taken on average.
 func (l *ledger) meanTest() time.Duration { return l.realTime / time.Duration(max(1, l.tally.Tests())) }
 
-// Slowness implements [drawn.Progress]. The caller must hold the lock.
+// Slowness implements [drawn.Progress].
 func (l *ledger) Slowness() float64 {
 	if l.testingTime == 0 {
 		return 0
@@ -141,28 +107,43 @@ func (l *ledger) Slowness() float64 {
 	return float64(l.realTime) / float64(l.testingTime)
 }
 
-// Events implements [drawn.Progress]. The caller must hold the lock.
+// Events implements [drawn.Progress].
 func (l *ledger) Events() []explore.Event { return l.coverage.events() }
 
-// Faults implements [drawn.Progress]. The caller must hold the lock.
+// Faults implements [drawn.Progress].
 func (l *ledger) Faults() map[string]int { return l.coverage.Faults }
 
-// LeaveOut implements [drawn.Progress]. The caller must hold the lock.
+// LeaveOut implements [drawn.Progress].
 func (l *ledger) LeaveOut(what string) { l.tally.LeaveOut(what) }
 
-// warn prints a warning and adds it to the tally. It takes the lock.
+// warn prints a warning and adds it to the tally.
 func (l *ledger) warn(kind, text string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.say("warning: %s", text)
+	l.console.Sayf("warning: %s", text)
 	l.tally.Warn(rundir.Warning{Kind: kind, Text: text})
 }
 
+// heed adds the remarks of a test or a step to the result.
+func (l *ledger) heed(remarks trial.Remarks) {
+	for _, note := range remarks.Notes {
+		l.note("%s", note)
+	}
+	for _, reason := range remarks.Obstacles {
+		l.tally.Obstruct(rundir.StatusUnknown, reason)
+	}
+}
+
+// notice takes what any test shows about the search, even one that does not count.
+func (l *ledger) notice(o *trial.Outcome) {
+	l.heed(o.Remarks)
+	l.learnIndexes(o)
+	if o.Accident != nil {
+		l.noteAccident(o.Accident)
+	}
+}
+
 // noteAccident says why a test was repeated, because its run is not kept. Only the first accident with each title gets
-// a note, since the details of the later ones differ in times and ports. It takes the lock.
+// a note, since the details of the later ones differ in times and ports.
 func (l *ledger) noteAccident(o *trial.Outcome) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	summary := "a test ran again after: " + o.Title()
 	if slices.ContainsFunc(l.result.Notes, func(note string) bool { return strings.HasPrefix(note, summary) }) {
 		return
@@ -173,21 +154,19 @@ func (l *ledger) noteAccident(o *trial.Outcome) {
 	l.note("%s (%s)", summary, mask.Lines(words.Short(strings.Join(details, "; "), maxDetails)))
 }
 
-// hasFoundEnough reports whether the search has a new failure, and was not asked to collect more. It does not take the
-// lock.
+// hasFoundEnough reports whether the search has a new failure, and was not asked to collect more.
 func (l *ledger) hasFoundEnough() bool {
 	return !l.collects && !lists.All(l.result.Failures, l.after.HasReported)
 }
 
-// reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set. It does not take the
-// lock.
+// reportProgress passes the numbers of tests and failures to [Options].Progress, if that is set.
 func (l *ledger) reportProgress() {
 	if l.onProgress != nil {
 		l.onProgress(l.tally.Tests(), len(l.result.Failures))
 	}
 }
 
-// note adds a remark to the result, unless the result already has it. It does not take the lock.
+// note adds a remark to the result, unless the result already has it.
 func (l *ledger) note(format string, args ...any) {
 	if text := fmt.Sprintf(format, args...); !slices.Contains(l.result.Notes, text) {
 		l.result.Notes = append(l.result.Notes, text)

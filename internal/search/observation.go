@@ -24,22 +24,17 @@ type observation struct {
 	// began has an entry for each step that was due, by its number, which counts from 1. The entry is false if the fault
 	// did not begin, for example because the step waited for an event in vain.
 	began map[int]bool
-
-	// templates counts the log lines, first by node and then by template.
-	templates map[string]map[string]int
 }
 
-// observe returns the observation of a test, for which it reads the history and the logs. lowSettings is the result of
-// [ledger.lowSettingsOf], or nil if the caller does not need the settings among the causes.
+// observe returns the observation of a test. lowSettings has those of its settings that make snapshots frequent.
 func observe(o *trial.Outcome, lowSettings []string) observation {
 	history := coverage.AimedAt(o.Run.History)
 	seen := observation{
-		length:    lengthOf(o.Run.History),
-		states:    coverage.States(o.Run.Nodes, history),
-		events:    make(map[schedule.Trigger]int),
-		began:     make(map[int]bool),
-		templates: make(map[string]map[string]int),
-		causes:    append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
+		length: lengthOf(o.Run.History),
+		states: coverage.States(o.Run.Nodes, history),
+		events: make(map[schedule.Trigger]int),
+		began:  make(map[int]bool),
+		causes: append(slices.Sorted(maps.Keys(o.EffectiveFaults())), lowSettings...),
 	}
 	leaders := make(schedule.Leaders)
 	for i := range history {
@@ -55,9 +50,8 @@ func observe(o *trial.Outcome, lowSettings []string) observation {
 			seen.began[e.Fault.ID] = seen.began[e.Fault.ID] || began
 		}
 	}
-	for node, path := range o.Run.Logs {
-		seen.templates[node] = countTemplates(path)
-		for template, count := range seen.templates[node] {
+	for _, templates := range o.Lines {
+		for template, count := range templates {
 			seen.events[schedule.Trigger{Log: template}] += count
 		}
 	}
@@ -70,11 +64,4 @@ func lengthOf(history []histories.Event) time.Duration {
 		return 0
 	}
 	return history[len(history)-1].Time
-}
-
-// lowSettingsOf returns the settings of a test that make snapshots frequent. It takes the lock of the ledger.
-func (l *ledger) lowSettingsOf(o *trial.Outcome) []string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.subject.System.LowSettings(o.Plan.Settings)
 }

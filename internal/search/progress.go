@@ -1,19 +1,13 @@
 package search
 
 import (
-	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
-	"github.com/capsize-raft/capsize/internal/base/mask"
-	"github.com/capsize-raft/capsize/internal/base/progress"
-	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
-	"github.com/capsize-raft/capsize/reports"
 )
 
 // When the output is a log, the interval between two lines of progress grows, so that they do not push the result off
@@ -49,9 +43,9 @@ func (s *search) describeLimit() string {
 		return words.Plural(s.subject.Tests, "test")
 	}
 	if s.subject.TriesAllRules {
-		return inSeconds(s.subject.Budget) + " and all rules"
+		return words.Seconds(s.subject.Budget) + " and all rules"
 	}
-	return inSeconds(s.subject.Budget)
+	return words.Seconds(s.subject.Budget)
 }
 
 // describeTests says which of the nodes, the workload and the faults the user has fixed, and which the search varies.
@@ -81,30 +75,15 @@ func (s *search) describeTests() string {
 	return strings.Join(parts, "; ")
 }
 
-// showProgress starts a goroutine that prints the progress line from time to time. stop ends the goroutine, and returns
-// after it has erased the line.
-func (l *ledger) showProgress() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var showing sync.WaitGroup
-	showing.Go(func() {
-		pause := minLogInterval
-		for wait.Sleep(ctx, l.line.Interval(pause)) {
-			l.line.Show(l.progressLine())
-			pause = min(logIntervalGrowth*pause, maxLogInterval)
-		}
-		l.line.Erase()
-	})
-	return func() {
-		cancel()
-		showing.Wait()
-	}
+// showProgress prints the line of progress, and returns the time until the next one is due.
+func (l *ledger) showProgress() time.Duration {
+	l.console.Show(l.progressLine())
+	return l.console.Interval(min((logIntervalGrowth-1)*time.Since(l.subject.Started)+minLogInterval, maxLogInterval))
 }
 
-// progressLine returns the elapsed time and what the search has done so far. It takes the lock of the ledger.
+// progressLine returns the elapsed time and what the search has done so far.
 func (l *ledger) progressLine() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	elapsed := inSeconds(time.Since(l.subject.Started))
+	elapsed := words.Seconds(time.Since(l.subject.Started))
 	line := elapsed + l.ofLimit() + "  "
 	if l.subject.Left() < 0 {
 		return line + "waiting for the last tests"
@@ -127,28 +106,5 @@ func (l *ledger) ofLimit() string {
 	if awaitsRules || l.subject.Tests > 0 {
 		return ""
 	}
-	return " of " + inSeconds(l.subject.Limit())
-}
-
-// inSeconds formats a duration for a message. Below two minutes it gives whole seconds, and from there on it is like
-// [reports.Duration].
-func inSeconds(d time.Duration) string {
-	if d < 2*time.Minute {
-		return fmt.Sprintf("%d s", d/time.Second)
-	}
-	return strings.TrimSuffix(words.Duration(d), " 0 s")
-}
-
-// say prints a message that stays on the screen, unlike the progress line. It does not take the lock of the ledger.
-func (l *ledger) say(format string, args ...any) {
-	l.line.Say(reports.Wrap(mask.Lines(fmt.Sprintf(format, args...)), l.line.Width()))
-}
-
-// indented is an [io.Writer] that prints each write as an indented message, without disturbing the progress line.
-type indented struct{ line *progress.Line }
-
-// Write implements [io.Writer]. It never fails.
-func (i indented) Write(text []byte) (int, error) {
-	i.line.Say("  " + strings.TrimSuffix(string(text), "\n"))
-	return len(text), nil
+	return " of " + words.Seconds(l.subject.Limit())
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/run/checks/statuses"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -18,8 +19,7 @@ import (
 // This file keeps a search from hiding a bug by avoiding it. The cluster sizes and the settings that a system promises
 // must work. Any other value that does not work is left out of later tests, and the verdict names it.
 
-// reach says with which values the system has worked. While tests run, the lock of the ledger guards it, so the callers
-// of the methods in this file must hold that lock.
+// reach says with which values the system has worked.
 type reach struct {
 	// sizes has numbers of nodes as its keys.
 	sizes map[int]*attempts
@@ -193,4 +193,25 @@ func (l *ledger) leaveOutPreload(amount sizes.Bytes) bool {
 	}
 	l.tally.LeaveOut(fmt.Sprintf("a preload of %s, which the system did not accept in time", amount))
 	return true
+}
+
+// learnIndexes checks whether a test has shown that the log indexes in the statuses of the nodes are unreliable. If so,
+// it makes all later tests ignore the indexes, because one of them could trust them by chance. A bug or an overloaded
+// machine can delay the indexes too, so a test with either one proves nothing.
+func (l *ledger) learnIndexes(o *trial.Outcome) {
+	why, isRefuted := statuses.Misread(o.Run.History)
+	switch {
+	case why == "" || o.Violation(nil) != nil:
+		// The indexes were fine, or the violation explains them.
+	case !isRefuted || o.WasOverloaded || l.subject.Set[plankey.IgnoreIndexes]:
+		// The doubt does not suffice to ignore the indexes, or the user has decided that, so there is only a warning.
+		if !l.tally.HasWarning("indexes") {
+			l.warn("indexes", "`last` and `commit` in `status` count only in the tests that show what they "+
+				"mean, and one did not: "+why)
+		}
+	case !l.ignoresIndexes:
+		l.ignoresIndexes = true
+		l.warn("indexes", "`last` and `commit` in `status` are not judged from now on, because they lag or "+
+			"may mean something else: "+why)
+	}
 }

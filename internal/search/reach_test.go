@@ -85,9 +85,7 @@ func TestAValueIsBlamedOnlyIfTheClusterStartsWithoutIt(t *testing.T) {
 			o := unstarted(t, 7)
 			o.Culprit = trial.NoCulprit
 			o.Plan.Groups = 4
-			if err := s.runner.findCulprit(t.Context(), o); err != nil {
-				t.Fatal(err)
-			}
+			s.driver.findCulprit(t.Context(), o, func() {})
 			if _, headline := concluded(t, s, o); !strings.Contains(headline, c.want) {
 				t.Errorf("if %v start, the headline is %q, want %q", c.starts, headline, c.want)
 			}

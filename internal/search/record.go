@@ -1,8 +1,6 @@
 package search
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -10,16 +8,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/base/words"
-	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // record adds a test to the result, and removes its directory unless it is the first of its kind. A test that was
-// interrupted before it had any result is not counted. The caller must not hold the lock.
+// interrupted before it had any result is not counted.
 func (l *ledger) record(o *trial.Outcome) {
 	defer l.publishInterim()
 	violation := o.CountedViolation()
@@ -33,35 +29,26 @@ func (l *ledger) record(o *trial.Outcome) {
 	}
 	if o.Interrupted && !hasResult && !lostForCertain {
 		// The test had no chance to reach a verdict, so it does not count as undecided.
-		discard(o.Run.Dir)
+		trial.Discard(o.Run.Dir)
 		return
 	}
-	seen := observe(o, l.lowSettingsOf(o))
-	l.addToComparison(o, seen, nil)
-	isKept, hasReports := l.addToResult(o, seen, test)
-	// The files are removed or written without the lock, because holding it would keep other tests from beginning and
-	// ending.
-	if !isKept {
-		discard(o.Run.Dir)
-		return
+	if l.subject.OnlyRules == nil {
+		l.compared.Add(o, nil)
 	}
-	if !hasReports {
-		err := o.Redraw(l.subject.Runner)
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		l.noteUnwritten(err)
+	l.measure(o, observe(o, l.subject.System.LowSettings(o.Plan.Settings)))
+	switch {
+	case !l.addToResult(o, test):
+		trial.Discard(o.Run.Dir)
+	case l.lastRun != o.Run.Dir:
+		// A new failure has been kept already, because its description needs its reports.
+		l.keep(o)
 	}
 }
 
-// addToResult counts a test. It reports whether its run is kept, and whether that already has its reports. It takes
-// the lock, which the methods of the ledger that it calls rely on.
-func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test) (isKept, hasReports bool) {
+// addToResult counts a test, and reports whether its run is to be kept.
+func (l *ledger) addToResult(o *trial.Outcome, test tally.Test) bool {
 	violation := o.CountedViolation()
-	lost := o.LostChecks()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.measure(o, seen)
-	l.result.LostChecks = lists.Union(l.result.LostChecks, lost)
+	l.result.LostChecks = lists.Union(l.result.LostChecks, o.LostChecks())
 	if o.WasOverloaded {
 		// An overloaded machine explains the warnings.
 		test.Warnings = nil
@@ -78,7 +65,9 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 	if violation == nil {
 		l.reach.add(o)
 		l.storage.add(o)
-		l.rememberExcused(o)
+	}
+	if violation == nil && l.subject.Described.WorkingCopy != nil {
+		l.excused.Add(o)
 	}
 	var keepsRun bool
 	switch {
@@ -96,14 +85,7 @@ func (l *ledger) addToResult(o *trial.Outcome, seen observation, test tally.Test
 		keepsRun = true
 	}
 	l.reportProgress()
-	if !keepsRun && !showsKnown && !showsWarning {
-		return false, false
-	}
-	// If this run is already the last one that was kept, its reports have been written. That is so for a new failure,
-	// for which [ledger.addFailure] calls [ledger.keep].
-	hasReports = l.lastRun == o.Run.Dir
-	l.lastRun = o.Run.Dir
-	return true, hasReports
+	return keepsRun || showsKnown || showsWarning
 }
 
 // noteFirstWarning adds a note with the report of the test for each warning whose kind the tally has not seen yet. It
@@ -129,9 +111,6 @@ func (l *ledger) measure(o *trial.Outcome, seen observation) {
 		l.result.Virtual += seen.length
 	}
 	l.coverage.add(o, seen, time.Since(l.subject.Started))
-	if l.subject.Left() > 0 {
-		l.longestTest = max(l.longestTest, o.Took)
-	}
 	l.testingTime += seen.length
 	l.realTime += o.Took
 	l.overhead += max(0, o.Took-seen.length)
@@ -148,13 +127,6 @@ func (l *ledger) noteUnwritten(err error) {
 	if err != nil {
 		l.note("a report was not written: %v", err)
 	}
-}
-
-// discard removes a run directory, and the directory of its test if it was the only run. Errors are ignored, because
-// what remains only takes space.
-func discard(dir string) {
-	_ = os.RemoveAll(dir)
-	_ = os.Remove(filepath.Dir(dir))
 }
 
 const (
@@ -189,7 +161,6 @@ func (l *ledger) addPassed(o *trial.Outcome) bool {
 // keeps the run, and stops the search unless that collects further failures.
 func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 	l.tally.Add(tally.Violation, 1)
-	l.timedCheckers[violation.Checker] = violation.Timed
 	failure := tally.FailureOf(o.Judgement, violation)
 	failure.After = time.Since(l.subject.Started)
 	failure.First = o.Report()
@@ -200,22 +171,27 @@ func (l *ledger) addFailure(o *trial.Outcome, violation *checkers.Result) bool {
 		return false
 	}
 	l.keep(o)
-	describeFailure(added, o)
+	o.Describe(added)
 	l.scriptFailures = append(l.scriptFailures, inspectFailure(o, *added))
 	// The receiver of the progress learns of the failure now, so that it can stop other searches.
 	l.reportProgress()
 	if l.subject.OnlyRules == nil {
 		// A search of rules announces no failures, because only its whole checklist shows which to read first.
-		l.say("found after %s: %s", words.Duration(added.After), added.Title)
+		l.console.Sayf("found after %s: %s", words.Duration(added.After), added.Title)
 		if l.collects {
 			// The search may go on for hours before it writes its own report.
-			l.say("its report is %s", added.Report)
+			l.console.Sayf("its report is %s", added.Report)
 		}
 	}
 	if l.hasFoundEnough() || len(l.result.Failures) >= maxCollectedFailures+len(l.subject.OnlyRules) {
 		l.stop()
 	}
 	return true
+}
+
+// endsAt reports whether the violation of a test would end the search.
+func (l *ledger) endsAt(o *trial.Outcome) bool {
+	return !l.collects && o.HasFailed() && !l.after.HasReported(tally.FailureOf(o.Judgement, o.CountedViolation()))
 }
 
 // keepUndecidedFailure keeps a test whose violation neither counts nor is excused, so that a person or a night can try
@@ -227,40 +203,23 @@ func (l *ledger) keepUndecidedFailure(o *trial.Outcome) bool {
 		return false
 	}
 	l.keep(o)
-	describeFailure(added, o)
+	o.Describe(added)
 	added.First = added.Report
 	added.Doubt = mask.Lines(o.Doubt)
 	l.result.Suspects = suspects.Failures
-	l.say("undecided: %s", added.Title)
+	l.console.Sayf("undecided: %s", added.Title)
 	return true
 }
 
-// describeFailure fills in a failure from the run that shows it.
-func describeFailure(f *results.Failure, o *trial.Outcome) {
-	f.Title = o.Title()
-	f.Headline = mask.Lines(o.Judgement.Headline)
-	f.Run = o.Run
-	f.Report = o.Report()
-	f.Command = o.Run.Command
-	f.Hint = o.Judgement.Hint
-	cause := publish.CauseOf(o.Run)
-	f.LookAt = cause.Advice()
-	f.Mechanism = string(cause.Mechanism)
-	f.LikelyCause = mask.Lines(cause.Text)
-	f.Shared = lists.Join(o.Run.Shared, "\n", evidence.SharedEvent.String)
-	if o.Facts.Program != nil {
-		f.Real = o.Facts.Program.Real
-	}
-}
-
-// addSuspect keeps a violation for [runner.confirm], which counts it, and reports whether it is the first of its kind.
+// addSuspect keeps a violation for [ledger.settleSuspect], which counts it, and reports whether it is the first of its
+// kind.
 func (l *ledger) addSuspect(o *trial.Outcome) bool {
 	hasSameKind := func(other *trial.Outcome) bool { return other.Judgement.Kind == o.Judgement.Kind }
 	if slices.ContainsFunc(l.suspects, hasSameKind) {
 		l.tally.Add(tally.Undecided, 1)
 		return false
 	}
-	l.say("to be repeated alone, because the machine was overloaded: %s", o.Title())
+	l.console.Sayf("to be repeated alone, because the machine was overloaded: %s", o.Title())
 	l.suspects = append(l.suspects, o)
 	return true
 }
@@ -278,4 +237,27 @@ func (l *ledger) addUndecided(o *trial.Outcome) bool {
 	group.Report = o.Report()
 	isNew := tally.CollectUndecided(&l.result, group) != nil
 	return isNew && len(l.result.Undecided) <= maxKeptUndecided
+}
+
+// settleSuspect counts a test whose violation the load of the machine may explain, given the result of
+// [followup.Confirm]. Unless it has failed again, the test is undecided, and so is the search unless it has passed.
+func (l *ledger) settleSuspect(suspect, again *trial.Outcome) {
+	if again != nil && again.HasFailed() {
+		// The repetition is recorded in place of the suspect.
+		if !l.addFailure(again, again.CountedViolation()) {
+			trial.Discard(again.Run.Dir)
+		}
+		trial.Discard(suspect.Run.Dir)
+		return
+	}
+	l.tally.Add(tally.Undecided, 1)
+	tally.CollectUndecided(&l.result, results.Undecided{
+		Reason: "overloaded machine", Tests: 1, Example: suspect.Title(), Report: suspect.Report(),
+	})
+	if again == nil {
+		l.tally.Obstruct(rundir.StatusUnknown,
+			"The system did not answer in time, but the machine was overloaded, which may be the cause")
+		suspect.Doubt = "the machine was overloaded, which may be the cause"
+		l.keepUndecidedFailure(suspect)
+	}
 }

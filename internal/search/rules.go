@@ -201,8 +201,6 @@ func (c *conclusion) summarizeRules() {
 
 // estimateRules says how long the rules that have not begun will take, and whether the budget is too short for that.
 func (s *search) estimateRules() {
-	s.ledger.mu.Lock()
-	defer s.ledger.mu.Unlock()
 	rounds := s.driver.rules.WaitingRounds()
 	if rounds == 0 || s.subject.Calibration == nil {
 		return
@@ -214,14 +212,14 @@ func (s *search) estimateRules() {
 		perRound = time.Since(s.subject.Started) / time.Duration(max(1, s.ledger.tally.Tests()))
 	}
 	estimate := max(time.Second, time.Duration(rounds)*perRound/time.Duration(s.options.Parallel))
-	text := "the remaining rules will take about " + inSeconds(estimate)
+	text := "the remaining rules will take about " + words.Seconds(estimate)
 	if s.followsLoad {
 		text += ", or less if the machine has room"
 	}
 	if estimate > s.subject.Left() {
 		text += "; the budget may end before them"
 	}
-	s.ledger.say("%s", text)
+	s.ledger.console.Sayf("%s", text)
 }
 
 // noteRulesLeft lists the rules for which the budget was too short, so that they can be passed to "checker rules".

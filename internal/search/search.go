@@ -10,6 +10,9 @@
 // procedure, such as sending a snapshot, at one of its stages. The calibration is the first tests, which measure the
 // system.
 //
+// The goroutine that calls [Run] owns all state of the search, and receives the outcomes of the tests on a channel.
+// Package followup has the steps after the last test.
+//
 // The table in turns.go gives the sources their shares. A search knows its system only through a plan and a
 // [trial.Runner], so the same one serves programs and the nodes of a Go test.
 package search
@@ -34,6 +37,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/run/clock"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/changes"
+	"github.com/capsize-raft/capsize/internal/search/followup"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
@@ -127,7 +131,8 @@ type search struct {
 	ledger  *ledger
 	runner  *runner
 	driver  *driver
-	release *releaseComparison
+	// release is nil unless the system is built from a working copy.
+	release *followup.Release
 }
 
 // Run searches until a violation is found, the budget is used up or ctx ends, and writes the result to a new directory
@@ -170,36 +175,40 @@ func runOnce(ctx context.Context, runner trial.Runner, o Options) (*results.Expl
 		stopMeasuring := s.runner.lateness.Start()
 		defer stopMeasuring()
 	}
-	stopProgress := s.ledger.showProgress()
-	// An open bug is settled with ctx, which outlasts the budget, because the verdict depends on the answer.
-	s.runner.settleOpenBug = func(o *trial.Outcome) { s.release.settleOpenBug(ctx, o) }
+	s.driver.testers.tick = time.After(s.ledger.console.Interval(minLogInterval))
+	s.driver.testers.onTick = s.ledger.showProgress
+	s.driver.runTest = func(testCtx, budget context.Context, t trial.Test) (*trial.Outcome, error) {
+		o, err := s.runner.runInFull(testCtx, budget, t)
+		if err == nil && s.release != nil {
+			// An open bug is settled with ctx, which outlasts the budget, because the verdict depends on the answer.
+			s.release.SettleOpenBug(ctx, o)
+		}
+		return o, err
+	}
 	err = s.runTests(ctx)
-	stopProgress()
+	s.ledger.console.Erase()
 	s.ledger.result.Spent = time.Since(s.subject.Started)
 	if errors.Is(err, errOutdated) {
-		s.ledger.say("%v", err)
-	}
-	// The variants of a night only repeat a failure, and leave the known findings to its search.
-	isRepetition := o.Near && o.After != nil
-	if err == nil && !isRepetition {
-		err = s.release.compareWithRelease(ctx)
+		s.ledger.console.Sayf("%v", err)
 	}
 	if err == nil {
-		err = s.runner.confirm(ctx)
+		err = s.compareWithRelease(ctx)
 	}
-	// The tests that follow only explain the failures, and cannot change the verdict.
-	s.runner.settleOpenBug = nil
+	if err == nil {
+		err = s.confirmSuspects(ctx)
+	}
 	return s.finish(ctx, err)
 }
 
 // runTests calibrates, and runs tests until the budget is used up.
 func (s *search) runTests(ctx context.Context) error {
-	s.ledger.say("%s", s.firstLine())
+	s.ledger.console.Sayf("%s", s.firstLine())
 	// The three contexts are nested. ctx ends when the caller interrupts the search. searching also ends when the search
 	// stops itself, after a failure or an error. budget also ends when the time is over.
 	searching, stop := context.WithCancel(ctx)
 	defer stop()
 	s.ledger.stop = stop
+	s.driver.testers.onError = stop
 	s.runner.stopped = searching.Done()
 	budget, expire := context.WithCancel(searching)
 	defer expire()
@@ -229,20 +238,13 @@ func (s *search) runTests(ctx context.Context) error {
 		}
 		timer.Reset(s.subject.Left())
 	}
-	if err == nil {
-		err = s.runner.testSizes(ctx)
-	}
 	if err != nil {
 		// Early rules may still run, so the driver below must wait for them before the error is returned.
-		stop()
+		s.driver.testers.fail(err)
 	}
-	// The lock is needed because early rules may still run.
-	s.ledger.mu.Lock()
+	s.driver.testSizes(searching)
 	s.driver.cells = cells.New(s.subject)
-	phases := s.driver.phases()
-	s.ledger.mu.Unlock()
-	testErr := s.driver.run(ctx, budget, phases...)
-	return cmp.Or(err, testErr)
+	return s.driver.run(ctx, budget, s.driver.phases()...)
 }
 
 // onlySource returns the source that replaces the calibration and all others, or nil if the options name none.
@@ -282,19 +284,11 @@ func (s *search) finish(ctx context.Context, ended error) (*results.Exploration,
 	if err := s.ledger.tally.Absorb(&s.ledger.result, c.save()); err != nil {
 		return nil, err
 	}
-	shrinking := s.shrinker()
+	// A night first looks for the commit of a failure, and explains it in a later search.
 	if s.options.After != nil && s.options.Shrink == 0 {
-		// A night first looks for the commit of a failure, and explains it in a later search.
 		return &s.ledger.result, nil
 	}
-	shrinking.shrinkAll(ctx)
-	shrinking.replayAll(ctx) // It can replace the run that is explained.
-	shrinking.explainAll()
-	for i, f := range s.ledger.result.Failures {
-		if f.Release == "" {
-			s.ledger.result.Failures[i].Release = OnRelease(ctx, s.subject.Runner, rundir.Directory(f.Run.Dir), s.options.Out)
-		}
-	}
+	s.ledger.result = s.explain(ctx, s.ledger.result)
 	return &s.ledger.result, s.ledger.tally.Absorb(&s.ledger.result, c.save())
 }
 
@@ -344,25 +338,22 @@ func newSearchOf(o Options, subj *subject.Subject) *search {
 	}
 	s.runner = &runner{
 		subject:  subj,
-		ledger:   s.ledger,
-		testers:  newTesters(s.options.Parallel),
 		by:       o.By,
 		counts:   o.Counts,
 		lateness: &clock.StallMeter{Clock: clock.Goroutines{Origin: time.Now()}},
-	}
-	s.release = &releaseComparison{
-		subject: subj, ledger: s.ledger, runner: s.runner, out: o.Out, parallel: s.options.Parallel,
 	}
 	repeated := sources.NewRepetitions(subj)
 	s.driver = &driver{
 		subject:     subj,
 		ledger:      s.ledger,
-		testers:     s.runner.testers,
-		runTest:     s.runner.runAndRecord,
+		testers:     newTesters(s.options.Parallel),
+		runTest:     s.runner.runInFull,
+		startTests:  make(map[string]bool),
 		rules:       rulelist.New(subj, s.ledger.note, repeated.AddIfHeld),
 		repetitions: repeated,
 		drawn:       drawn.New(subj, s.ledger),
 	}
+	s.driver.testers.stalled = &s.runner.stalled
 	return s
 }
 
@@ -401,6 +392,11 @@ func openSearch(ctx context.Context, runner trial.Runner, o Options) (s *search,
 	s.subject.DescribeSystem()
 	s.ledger.tally.LeaveOut(s.subject.Described.LeftOut...)
 	s.subject.Plan.Name = cmp.Or(s.subject.Plan.Name, "explore-"+s.subject.Described.Name)
+	if workingCopy := s.subject.Described.WorkingCopy; workingCopy != nil {
+		s.release = &followup.Release{
+			Runner: runner, Plan: s.subject.Plan, Copy: workingCopy, Out: o.Out, Console: s.ledger.console,
+		}
+	}
 	s.subject.Started = time.Now()
 	if err := s.beginResult(ctx); err != nil {
 		return nil, err
@@ -466,22 +462,7 @@ func (s *search) conclusion() *conclusion {
 		changed:        s.changed,
 		namedRules:     s.options.namedRules,
 		undecidedRules: s.driver.rules.Undecided(),
-		ignoresIndexes: s.runner.ignoresIndexes.Load(),
 		hasPreloaded:   s.driver.drawn.HasPreloaded(),
 		repeatsFailure: s.options.Near,
-	}
-}
-
-// shrinker returns the step that repeats and shrinks the failures.
-func (s *search) shrinker() *shrinker {
-	return &shrinker{
-		subject:  s.subject,
-		ledger:   s.ledger,
-		runner:   s.runner,
-		drawn:    s.driver.drawn,
-		cells:    s.driver.cells,
-		budget:   s.options.Shrink,
-		after:    s.options.After,
-		parallel: s.options.Parallel,
 	}
 }

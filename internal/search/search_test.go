@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +18,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
@@ -133,7 +133,7 @@ func TestAnUnconfirmedTimeoutMakesAnOtherwiseValidSearchUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	// With a cancelled context the suspect is not repeated.
 	cancel()
-	if err := s.runner.confirm(ctx); err != nil {
+	if err := s.confirmSuspects(ctx); err != nil {
 		t.Fatal(err)
 	}
 	s.conclusion().conclude(false)
@@ -334,45 +334,6 @@ func TestAnElectionEndsWithANewLeaderOrALaterWrite(t *testing.T) {
 	}
 }
 
-func TestLinesThatDifferInNumbersHaveOneTemplate(t *testing.T) {
-	// Each case has two lines of one kind, and then a line of another kind.
-	for _, lines := range [][3]string{
-		{
-			"2026-01-02 10:00:00.1 I | raft: 8e9e05c5 became leader at term 2",
-			"2026-01-03 11:30:00.7 I | raft: 91bc3c39 became leader at term 17",
-			"2026-01-03 11:30:00.7 I | raft: 91bc3c39 became follower at term 17",
-		},
-		{
-			`{"ts":1.5,"msg":"saved snapshot (a+b)","path":"/tmp/n1/snap","index":10}`,
-			`{"ts":2.5,"msg":"saved snapshot (a+b)","path":"/tmp/n2/snap","index":20}` + "\r",
-			`{"ts":2.5,"msg":"sent snapshot (a+b)","path":"/tmp/n2/snap","index":20}`,
-		},
-		{"节点 3 成为 领导者", "节点 12 成为 领导者", "节点 3 成为 跟随者"},
-	} {
-		template := templateOf(lines[0])
-		pattern := regexp.MustCompile(template)
-		if got := templateOf(lines[1]); got != template {
-			t.Errorf("%q has the template %q, want %q", lines[1], got, template)
-		}
-		if !pattern.MatchString(lines[1]) {
-			t.Errorf("%q does not match %q, want a match", template, lines[1])
-		}
-		if pattern.MatchString(lines[2]) {
-			t.Errorf("%q matches %q, want no match", template, lines[2])
-		}
-	}
-}
-
-func FuzzATemplateMatchesItsLine(f *testing.F) {
-	f.Add("n1 became leader [term=3] (a.b) \xff\x1b[0m")
-	f.Fuzz(func(t *testing.T, line string) {
-		line = strings.ReplaceAll(line, "\n", " ")
-		if template := templateOf(line); !regexp.MustCompile(template).MatchString(line) {
-			t.Errorf("%q does not match %q, want a match", template, line)
-		}
-	})
-}
-
 func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 	o := subjecttest.Ran(t, "")
 	c := newEventCounter()
@@ -381,7 +342,7 @@ func TestRareLinesAreTriggersAndSecretsAreNot(t *testing.T) {
 	if err := os.WriteFile(log, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	o.Run.Logs = map[string]string{"n1": log}
+	o.Lines = coverage.CountLines(map[string]string{"n1": log})
 	c.add(o, observe(o, nil), time.Second)
 	rare := schedule.Trigger{Log: "installing.+snapshot"}
 	causes := [][]string{{"kill"}}

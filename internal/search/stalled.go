@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/announce"
 	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/tally"
@@ -57,18 +58,18 @@ func (r *runner) watchStall(ctx context.Context) (running context.Context, done 
 	}
 }
 
-// awaitEnd polls a test until it has to end, and tells the testers while it is stalled. budget is the context with
+// awaitEnd polls a test until it has to end, and counts it while it is stalled. budget is the context with
 // which an ordinary test ends, and running is the context of this test. awaitEnd returns [trial.ErrStuck] if the test
 // has stalled for too long, and nil otherwise.
 func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() bool) error {
 	began := time.Now()
 	wasStalled := false
 	// A test that has ended must no longer count as stalled.
-	defer func() { r.testers.noteStall(wasStalled, false) }()
+	defer func() { r.noteStall(wasStalled, false) }()
 	for running.Err() == nil {
 		stalled := hasStalled()
 		if r.subject.Timing.WallClock {
-			r.testers.noteStall(wasStalled, stalled)
+			r.noteStall(wasStalled, stalled)
 			wasStalled = stalled
 		}
 		isEndlessSimulation := !r.subject.Timing.WallClock && stalled && time.Since(began) > maxVirtualStall
@@ -95,6 +96,17 @@ func (r *runner) awaitEnd(budget, running context.Context, hasStalled func() boo
 	return nil
 }
 
+// noteStall updates the number of stalled tests. wasStalled is what the caller has last reported for a test, and
+// isStalled is its present state.
+func (r *runner) noteStall(wasStalled, isStalled bool) {
+	switch {
+	case isStalled && !wasStalled:
+		r.stalled.Add(1)
+	case wasStalled && !isStalled:
+		r.stalled.Add(-1)
+	}
+}
+
 // wasStopped reports, once the context of the budget has ended, whether the search was stopped and has not merely run
 // out of time. In that case not even a stalled test may go on.
 func (r *runner) wasStopped() bool { return r.subject.Left() > 0 || wait.Closed(r.stopped) }
@@ -108,29 +120,22 @@ func (r *runner) meterStall(ctx context.Context) (metered context.Context, hasSt
 			if meter.WasNotedWithin(maxSupervisedPause) {
 				return false
 			}
-			r.ledger.mu.Lock()
-			defer r.ledger.mu.Unlock()
 			// Until another test has ended, there is nothing to compare this one with.
-			longest := r.ledger.longestTest
+			longest := time.Duration(r.longest.Load())
 			return longest > 0 && time.Since(began) > max(minVirtualStall, virtualStallFactor*longest)
 		}
 	}
-	// The lock of the ledger also guards the subject, whose election time the calibration may still change.
-	r.ledger.mu.Lock()
-	defer r.ledger.mu.Unlock()
-	limit := max(minStall, stallElections*r.subject.System.Election)
+	limit := max(minStall, stallElections*time.Duration(r.election.Load()))
 	return metered, func() bool { return meter.Quiet() > limit }
 }
 
 // reportStuck keeps the search from being valid, because a test that was stuck may have been about to prove a bug.
 func (l *ledger) reportStuck(o *trial.Outcome) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	name := fmt.Sprintf("the test with the seed %d", o.Plan.Seed)
 	if rule := o.Rule(); rule != "" {
 		name = "the test of " + rule
 	}
-	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, inSeconds(o.Took), o.Run.Command)
+	text := fmt.Sprintf("%s was still stuck after %s; to let it finish: %s", name, words.Seconds(o.Took), o.Run.Command)
 	for _, problem := range o.Judgement.Failures {
 		if problem.Kind == rundir.NodeHung {
 			reason, _, _ := strings.Cut(problem.Text, "\n")

@@ -78,7 +78,7 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 					if now := time.Since(s.subject.Started); now < c.stalls || now >= c.recovers {
 						announce.MeterOf(running).Note()
 					}
-					counted = max(counted, s.runner.testers.stalled.Load())
+					counted = max(counted, s.runner.stalled.Load())
 				}
 				done()
 				if stuck := errors.Is(context.Cause(running), trial.ErrStuck); stuck != c.isStuck {
@@ -90,7 +90,7 @@ func TestOnlyATestThatHasStalledOutlastsTheBudget(t *testing.T) {
 				if counted != c.wantCounted {
 					t.Errorf("%d tests were counted as stalled, want %d", counted, c.wantCounted)
 				}
-				if remaining := s.runner.testers.stalled.Load(); remaining != 0 {
+				if remaining := s.runner.stalled.Load(); remaining != 0 {
 					t.Errorf("%d tests count as stalled after the end, want 0", remaining)
 				}
 			})
@@ -109,7 +109,7 @@ func TestATestInVirtualTimeIsStuckIfItTakesFarLongerThanTheOthers(t *testing.T) 
 		t.Run(fmt.Sprintf("longest=%v", longest), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := startedSearch("virtual", time.Minute)
-				s.ledger.longestTest = longest
+				s.runner.longest.Store(int64(longest))
 				ctx, expire := context.WithTimeout(t.Context(), s.subject.Budget)
 				defer expire()
 				running, done := s.runner.watchStall(ctx)
@@ -131,7 +131,7 @@ func TestASlowSupervisedTestIsStuckOnlyIfItsProgressHasEnded(t *testing.T) {
 	for lastProgress, want := range map[time.Duration]bool{budget: false, budget / 2: true} {
 		synctest.Test(t, func(t *testing.T) {
 			s := startedSearch("virtual", budget)
-			s.ledger.longestTest = time.Second
+			s.runner.longest.Store(int64(time.Second))
 			ctx, expire := context.WithTimeout(t.Context(), budget)
 			defer expire()
 			running, done := s.runner.watchStall(ctx)
@@ -155,7 +155,7 @@ func TestAnEndlessSimulationIsGivenUpLongBeforeTheBudgetEnds(t *testing.T) {
 		t.Run(fmt.Sprintf("longest=%v", longest), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := startedSearch("virtual", 1000*time.Hour)
-				s.ledger.longestTest = longest
+				s.runner.longest.Store(int64(longest))
 				running, done := s.runner.watchStall(t.Context())
 				<-running.Done()
 				done()

@@ -1,100 +1,115 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/capsize-raft/capsize/internal/base/wait"
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // testers runs tests side by side: a fixed number in any case, and more while the machine has processor time and memory
 // left. A test mostly waits for timeouts, so many fit on one processor, and each further one finds a bug sooner.
 //
-// Only one goroutine at a time may call [testers.await] or [testers.awaitRoom].
+// Each test has a goroutine, which sends its outcome to the goroutine that owns the search. Only that one may call the
+// methods, and it handles the outcomes while it waits in any of them. The state of a search therefore needs no lock.
 type testers struct {
 	// least is the number of tests that may run at a time whatever the load is.
 	least int
 	// load admits further tests. If it is nil, no more than least run at a time.
 	load *load
-
-	// group has the goroutines of the tests, and running counts those that have not ended.
-	group   errgroup.Group
-	running atomic.Int64
 	// stalled counts the running tests that have stalled.
-	stalled atomic.Int64
-	// ended receives a token when a test ends. One buffered token is enough, because await then reads running again.
-	ended chan struct{}
+	stalled *atomic.Int64
+	// onError is called for each test that has ended with an error.
+	onError func()
+	// onTick is called at each tick, and returns the time until the next one. tick is nil if there are none.
+	onTick func() time.Duration
+	tick   <-chan time.Time
+
+	ended chan endedTest
+	// running counts the tests whose outcomes have not arrived, and most is the highest value that it has had.
+	running, most int
+	// err is the first error of a test.
+	err error
+}
+
+// An endedTest is the message from the goroutine of a test.
+type endedTest struct {
+	outcome *trial.Outcome
+	err     error
+	handle  func(*trial.Outcome)
 }
 
 // newTesters returns testers that run least tests at a time, until their load is set.
 func newTesters(least int) *testers {
-	return &testers{least: least, ended: make(chan struct{}, 1)}
+	return &testers{least: least, stalled: new(atomic.Int64), onError: func() {}, ended: make(chan endedTest)}
+}
+
+// start calls run in a new goroutine. Unless that fails, the owner later calls handle, which may start further tests
+// but must not wait for them.
+func (t *testers) start(run func() (*trial.Outcome, error), handle func(*trial.Outcome)) {
+	t.running++
+	t.most = max(t.most, t.running)
+	go func() {
+		outcome, err := run()
+		t.ended <- endedTest{outcome: outcome, err: err, handle: handle}
+	}()
+}
+
+// fail ends the search with an error, unless it has one already.
+func (t *testers) fail(err error) {
+	t.err = cmp.Or(t.err, err)
+	t.onError()
+}
+
+// step waits for one event, and handles it. It reports whether the event was a measurement that admits a further test.
+func (t *testers) step(done <-chan struct{}) (hasRoom bool) {
+	var measure <-chan time.Time
+	if t.load != nil {
+		measure = time.After(t.load.untilDue())
+	}
+	select {
+	case ended := <-t.ended:
+		t.running--
+		if ended.err != nil {
+			t.fail(ended.err)
+		} else {
+			ended.handle(ended.outcome)
+		}
+	case <-t.tick:
+		t.tick = time.After(t.onTick())
+	case <-measure:
+		return t.load.hasRoom()
+	case <-done:
+	}
+	return false
 }
 
 // await waits until a test may begin, and reports false if ctx ends first.
 func (t *testers) await(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		if t.running.Load() < int64(t.least)+t.replacements() {
+		if t.running < t.least+t.replacements() || t.step(ctx.Done()) {
 			return true
-		}
-		var measure <-chan time.Time
-		if t.load != nil {
-			measure = time.After(t.load.untilDue())
-		}
-		select {
-		case <-t.ended:
-		case <-ctx.Done():
-		case <-measure:
-			if t.load.hasRoom() {
-				return true
-			}
 		}
 	}
 	return false
+}
+
+// awaitAll waits until no test runs, and returns the first error of the search.
+func (t *testers) awaitAll() error {
+	for t.running > 0 {
+		t.step(nil)
+	}
+	return t.err
 }
 
 // replacements returns how many further tests may run in place of the stalled ones. It returns 0 if the number of tests
 // is fixed, or if memory is short. A stalled test keeps its memory, so at most t.least of them are replaced.
-func (t *testers) replacements() int64 {
-	stalled := t.stalled.Load()
+func (t *testers) replacements() int {
+	stalled := int(t.stalled.Load())
 	if stalled == 0 || t.load == nil || t.load.available() < memoryPerTest {
 		return 0
 	}
-	return min(stalled, int64(t.least))
-}
-
-// noteStall updates the number of stalled tests. wasStalled is what the caller has last reported for a test, and
-// isStalled is its present state. It is safe for concurrent use.
-func (t *testers) noteStall(wasStalled, isStalled bool) {
-	switch {
-	case isStalled && !wasStalled:
-		t.stalled.Add(1)
-	case wasStalled && !isStalled:
-		t.stalled.Add(-1)
-	}
-}
-
-// awaitRoom is like [testers.await] for a test that must not disturb the calibration, which runs beside it. It
-// admits a test only if the load allows one, so it reports false at once if the load is not measured.
-func (t *testers) awaitRoom(ctx context.Context) bool {
-	for t.load != nil && wait.Sleep(ctx, t.load.untilDue()) {
-		if t.load.hasRoom() {
-			return true
-		}
-	}
-	return false
-}
-
-// start runs a test in the background.
-func (t *testers) start(test func() error) {
-	t.running.Add(1)
-	t.group.Go(func() error {
-		// The count must fall before the token is sent, or await could wake up, see no free place, and sleep again.
-		defer wait.Notify(t.ended)
-		defer t.running.Add(-1)
-		return test()
-	})
+	return min(stalled, t.least)
 }

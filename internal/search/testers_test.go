@@ -8,6 +8,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
 // A machine simulates a host on which each running test uses a share of all processors, and some memory.
@@ -28,14 +30,14 @@ const machineMemory = 12 * memoryPerTest
 
 // busy returns the time for which all processors have worked so far.
 func (m *machine) busy() (time.Duration, error) {
-	share := min(1, m.share*float64(m.testers.running.Load()))
+	share := min(1, m.share*float64(m.testers.running))
 	m.worked += time.Duration(share * float64(runtime.GOMAXPROCS(0)) * float64(time.Since(m.measuredAt)))
 	m.measuredAt = time.Now()
 	return m.worked, nil
 }
 
 // available returns the bytes of free memory.
-func (m *machine) available() int64 { return machineMemory - m.memory*m.testers.running.Load() }
+func (m *machine) available() int64 { return machineMemory - m.memory*int64(m.testers.running) }
 
 // neverLate is the delay of the timers on a machine that is not overloaded.
 func neverLate() time.Duration { return 0 }
@@ -46,14 +48,25 @@ func countAdmitted(ctx context.Context, t *testers, await func(context.Context) 
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	end := make(chan struct{})
-	defer close(end)
 	for await(ctx) {
-		t.start(func() error {
+		t.start(func() (*trial.Outcome, error) {
 			<-end
-			return nil
-		})
+			return nil, nil
+		}, func(*trial.Outcome) {})
 	}
-	return t.running.Load()
+	close(end)
+	_ = t.awaitAll() // No test has an error.
+	return int64(t.most)
+}
+
+// awaitRoom admits a test only if the load allows one, as a search does beside its calibration.
+func (t *testers) awaitRoom(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		if t.step(ctx.Done()) {
+			return true
+		}
+	}
+	return false
 }
 
 func TestTheNumberOfTestsFollowsTheUseOfTheMachine(t *testing.T) {
@@ -132,9 +145,7 @@ func TestTestsThatHaveStalledLeaveTheirPlacesOnABusyMachine(t *testing.T) {
 				if !c.isFixed {
 					m.testers.load = newLoad(m.busy, neverLate, m.available, 0)
 				}
-				for range c.stalled {
-					m.testers.noteStall(false, true)
-				}
+				m.testers.stalled.Store(c.stalled)
 				if got := countAdmitted(t.Context(), m.testers, m.testers.await); got != c.want {
 					t.Errorf("%d tests run at a time, want %d", got, c.want)
 				}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -48,13 +49,10 @@ func (f *fakeSource) Report(*results.Exploration) { f.reported++ }
 // source observes the outcome.
 func withoutCluster(t *testing.T, s *search) *driver {
 	s.driver.cells = cells.New(s.subject)
-	s.driver.runTest = func(_, _ context.Context, source sources.Source, test trial.Test) error {
+	s.driver.runTest = func(_, _ context.Context, test trial.Test) (*trial.Outcome, error) {
 		o := subjecttest.Ran(t, "")
 		o.Test = test
-		s.ledger.mu.Lock()
-		defer s.ledger.mu.Unlock()
-		source.Observe(o)
-		return nil
+		return o, nil
 	}
 	return s.driver
 }
@@ -161,7 +159,8 @@ func TestTheRulesThatTheBudgetHasLeftAreListed(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.conclusion().noteRulesLeft()
-			if got := strings.Join(s.ledger.result.Notes, ""); got != c.wantNote {
+			isAboutBudget := func(note string) bool { return strings.Contains(note, "budget") }
+			if got := strings.Join(lists.Filter(s.ledger.result.Notes, isAboutBudget), ""); got != c.wantNote {
 				t.Errorf("the notes are %q, want %q", got, c.wantNote)
 			}
 			estimate := strings.Join(strings.Fields(out.String()), " ")

@@ -172,3 +172,12 @@ const MaxTitle = 80
 
 // Slug returns the words of a text in lower case, joined by hyphens.
 func Slug(text string) string { return strings.ToLower(strings.Join(strings.Fields(text), "-")) }
+
+// Seconds formats a duration for a line of progress. Below two minutes it gives whole seconds, and from there on it is
+// like [Duration].
+func Seconds(d time.Duration) string {
+	if d < 2*time.Minute {
+		return fmt.Sprintf("%d s", d/time.Second)
+	}
+	return strings.TrimSuffix(Duration(d), " 0 s")
+}

@@ -214,7 +214,7 @@ func (b *batch) next() (test *trial.Test, isCounted bool) {
 	isRare := len(b.repeated) == 1 && !b.counts.hasBug() && !b.subject.Timing.WallClock
 	keepsSeed := isRare && b.begun%sources.SimilarOneIn == 0
 	original := b.failure.tests[b.begun%len(b.failure.tests)]
-	return new(sources.VariantOf(b.subject, *b.inTree(original), keepsSeed)), !keepsSeed
+	return new(sources.VariantOf(b.subject.Runner, *b.inTree(original), b.subject.NextSeed(), keepsSeed)), !keepsSeed
 }
 
 // record adds the outcome of a test to the tally. If the test could not run, err says why.

@@ -2,7 +2,7 @@
 // a large source has a subpackage.
 //
 // A source chooses tests and learns from their outcomes, but it runs nothing and does not decide when its turn comes.
-// The search calls its methods under one lock, so a source needs none, and its tests need no cluster.
+// The search calls its methods from one goroutine, so a source needs no lock, and its tests need no cluster.
 //
 // To add a source, write a file with a type that implements [Source], like [Lifecycles]. Let its seeds
 // depend on the shard, and keep them apart from those of other sources, because they name the runs. Test it with

@@ -46,7 +46,7 @@ func NewVariants(s *subject.Subject) (*Variants, error) {
 func (s *Variants) Next() (*trial.Test, error) {
 	s.begun++
 	keepsSeed := !s.NewSeedsOnly && s.begun%SimilarOneIn == 0
-	next := VariantOf(s.subject, s.original, keepsSeed)
+	next := VariantOf(s.subject.Runner, s.original, s.subject.NextSeed(), keepsSeed)
 	// The first simulation may finish after the budget, because an interrupted one has no result and a search needs one.
 	next.OutlastsBudget = s.begun == 1 && !s.subject.Timing.WallClock
 	if s.BeginsUnchanged && s.begun == 1 {
@@ -61,11 +61,10 @@ func (s *Variants) Next() (*trial.Test, error) {
 // Observe counts every test, and learns nothing from it, because each variant is made from the original.
 func (s *Variants) Observe(*trial.Outcome) Use { return Count }
 
-// VariantOf returns the next variant of a test. With keepsSeed, the variant has the seed of the original, and only
-// slightly different times, provided that the original has faults. If the variant would be an invalid plan, Of returns
-// the original with new seeds.
-func VariantOf(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Test {
-	seed := s.NextSeed()
+// VariantOf returns the variant of a test that a seed selects. With keepsSeed, the variant has the seed of the
+// original, and only slightly different times, provided that the original has faults. If the variant would be an
+// invalid plan, VariantOf returns the original with new seeds.
+func VariantOf(runner trial.Runner, original trial.Test, seed uint64, keepsSeed bool) trial.Test {
 	fallback := trial.Test{Plan: original.Plan, Faults: original.Faults, Role: trial.Drawn}
 	fallback.Plan.Seed = seed
 	fallback.Faults.Seed = seed
@@ -83,7 +82,7 @@ func VariantOf(s *subject.Subject, original trial.Test, keepsSeed bool) trial.Te
 	}
 	variant.Faults = newTimes.Faults
 	variant.Plan.TimeLimit = newTimes.TimeLimit
-	if s.Runner.Validate(variant) != nil {
+	if runner.Validate(variant) != nil {
 		return fallback
 	}
 	return variant

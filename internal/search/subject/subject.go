@@ -54,7 +54,7 @@ const MinLimit = 10 * time.Second
 const MinBudgetForProbes = 5 * time.Minute
 
 // Subject is what a search knows about its system, and what the user has asked of it. The calibration completes it,
-// and tests that do not start narrow System. It has no lock, so the search holds its own while tests run.
+// and tests that do not start narrow System. Only the goroutine that owns the search may change it.
 type Subject struct {
 	// Runner validates and runs the tests.
 	Runner trial.Runner

@@ -3,13 +3,16 @@ package trial
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/publish"
 	"github.com/capsize-raft/capsize/internal/results"
@@ -48,7 +51,29 @@ type Outcome struct {
 	Origin string
 	// Culprit is the value that explains why the cluster did not start, if one was found.
 	Culprit Culprit
+	// Accident is the first run of the test, if that was spoiled and this one is not. Its directory is gone.
+	Accident *Outcome
+	// Lines counts the lines of the logs, first by their node and then by their template.
+	Lines map[string]map[string]int
+	// Remarks belong to the result of the search even if the test itself does not count.
+	Remarks Remarks
 }
+
+// Remarks are what a step of a search has learnt beside the outcomes of its tests.
+type Remarks struct {
+	// Notes do not change the verdict.
+	Notes []string
+	// Obstacles keep the search from being valid.
+	Obstacles []string
+}
+
+// Note adds a note.
+func (r *Remarks) Note(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
+// Obstruct adds an obstacle.
+func (r *Remarks) Obstruct(reason string) { r.Obstacles = append(r.Obstacles, reason) }
 
 // ErrStuck ends a test that has stalled, and has used up its time.
 var ErrStuck = errors.New("the test was still stuck when the search ended it")
@@ -130,4 +155,37 @@ func (o *Outcome) MayBeAccident() bool {
 // hasFailure reports whether the judgement of the test lists a problem of the given kind.
 func (o *Outcome) hasFailure(kind rundir.ProblemKind) bool {
 	return slices.ContainsFunc(o.Judgement.Failures, func(p rundir.Problem) bool { return p.Kind == kind })
+}
+
+// Describe fills in a failure from the run that shows it.
+func (o *Outcome) Describe(f *results.Failure) {
+	f.Title = o.Title()
+	f.Headline = mask.Lines(o.Judgement.Headline)
+	f.Run = o.Run
+	f.Report = o.Report()
+	f.Command = o.Run.Command
+	f.Hint = o.Judgement.Hint
+	cause := publish.CauseOf(o.Run)
+	f.LookAt = cause.Advice()
+	f.Mechanism = string(cause.Mechanism)
+	f.LikelyCause = mask.Lines(cause.Text)
+	f.Shared = lists.Join(o.Run.Shared, "\n", evidence.SharedEvent.String)
+	if o.Facts.Program != nil {
+		f.Real = o.Facts.Program.Real
+	}
+}
+
+// Redescribe writes the reports of a run again, and makes it the one that shows a failure.
+func Redescribe(runner Runner, f *results.Failure, dir rundir.Directory) error {
+	judgement, run, err := runner.Redraw(dir)
+	if err != nil {
+		return err
+	}
+	facts, err := rundir.LoadFacts(dir)
+	if err != nil {
+		return err
+	}
+	o := Outcome{Judgement: judgement, Run: run, Facts: facts}
+	o.Describe(f)
+	return nil
 }

@@ -5,6 +5,7 @@ package trial
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -99,4 +100,11 @@ func ClustersOf(nodes int) string { return "clusters of " + words.Plural(nodes, 
 // ValuesOf lists the size and the settings of a plan, as in "3 nodes, batch=1".
 func ValuesOf(plan *plans.Plan) string {
 	return strings.Join(append([]string{words.Plural(plan.Nodes, "node")}, plan.Settings...), ", ")
+}
+
+// Discard removes a run directory, and the directory of its test if it was the only run. Errors are ignored, because
+// what remains only takes space.
+func Discard(dir string) {
+	_ = os.RemoveAll(dir)
+	_ = os.Remove(filepath.Dir(dir))
 }

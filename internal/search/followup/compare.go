@@ -1,9 +1,10 @@
-package search
+package followup
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
@@ -14,17 +15,19 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/reports/excerpt"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/tally"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 	"github.com/capsize-raft/capsize/reports"
+	"golang.org/x/sync/errgroup"
 )
 
 // This file explains a failure by what its tests have in common, and the passed tests lack. A variant is a test that
 // was made to resemble a failed one. A family is a group of failed tests with a common origin; see [comparedFamily].
 
-// comparedTests has the tests of a search for [sharedEvents]. It is safe for concurrent use.
-type comparedTests struct {
+// A Contrast has the tests of a search for [sharedEvents]. Its zero value is empty, and it is safe for concurrent use.
+type Contrast struct {
 	mu     sync.Mutex
 	passed contrastTests
 	// similar counts the passed tests that were made to resemble a failed one.
@@ -37,10 +40,13 @@ type comparedTests struct {
 // caller holds c.mu.
 //
 // Tests with several Raft groups are kept apart, because their timelines show no leaders.
-func (c *comparedTests) failedLike(f *results.Failure) *contrastTests {
+func (c *Contrast) failedLike(f *results.Failure) *contrastTests {
 	key := f.Kind + " " + f.Cause
 	if hasGroups(f.Run) {
 		key += " with groups"
+	}
+	if c.failed == nil {
+		c.failed = make(map[string]*contrastTests)
 	}
 	if c.failed[key] == nil {
 		c.failed[key] = new(contrastTests)
@@ -49,14 +55,14 @@ func (c *comparedTests) failedLike(f *results.Failure) *contrastTests {
 }
 
 // counts returns the numbers of tests that have failed like f, of their families, and of the tests that have passed.
-func (c *comparedTests) counts(f *results.Failure) (failed, families, passed int) {
+func (c *Contrast) counts(f *results.Failure) (failed, families, passed int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.failedLike(f).Len(), c.failedLike(f).Families(), c.passed.Len()
 }
 
 // addFailed adds a test that has ended with the failure f.
-func (c *comparedTests) addFailed(f *results.Failure, family string) {
+func (c *Contrast) addFailed(f *results.Failure, family string) {
 	test := failedTest(reports.RunOf(f.Run), family)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,7 +71,7 @@ func (c *comparedTests) addFailed(f *results.Failure, family string) {
 
 // addPassed adds a test that has passed, if there is room for it. isSimilar is true if the test was made to resemble a
 // failed one.
-func (c *comparedTests) addPassed(run *reports.Run, seen observation, isSimilar bool) {
+func (c *Contrast) addPassed(o *trial.Outcome, isSimilar bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.passed.IsFull() {
@@ -77,23 +83,19 @@ func (c *comparedTests) addPassed(run *reports.Run, seen observation, isSimilar 
 		}
 		c.similar++
 	}
-	c.passed.Add(passedTest(run, seen))
+	c.passed.Add(passedTest(reports.RunOf(o.Run), o.Lines))
 }
 
 // sharedEvents returns the events that the tests with the failure f have in common, and that the passed tests lack.
-func (c *comparedTests) sharedEvents(f *results.Failure) []evidence.SharedEvent {
+func (c *Contrast) sharedEvents(f *results.Failure) []evidence.SharedEvent {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return sharedEvents(failedTest(reports.RunOf(f.Run), ""), c.failedLike(f), &c.passed)
 }
 
-// addToComparison adds a test that has failed, or that has passed to its end and without a known finding. resembled is
-// the failure that the test was made to resemble, or nil.
-func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *results.Failure) {
-	if l.subject.OnlyRules != nil {
-		// A checklist compares nothing, because its failures of one kind can be of different bugs.
-		return
-	}
+// Add adds a test that has failed, or that has passed to its end and without a known finding. resembled is the failure
+// that the test was made to resemble, or nil.
+func (c *Contrast) Add(o *trial.Outcome, resembled *results.Failure) {
 	violation := o.CountedViolation()
 	if o.IsSuspect(violation) {
 		// The load of the machine may explain the violation, so the test has neither failed nor passed.
@@ -101,7 +103,7 @@ func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *
 	}
 	if violation == nil {
 		if o.Decided() && !o.Facts.Interrupted && !o.HasKnown() {
-			l.compared.addPassed(reports.RunOf(o.Run), seen, resembled != nil)
+			c.addPassed(o, resembled != nil)
 		}
 		return
 	}
@@ -112,7 +114,7 @@ func (l *ledger) addToComparison(o *trial.Outcome, seen observation, resembled *
 		// symptoms, such as a stale read and a lost write.
 		failure.Kind = resembled.Kind
 	}
-	l.compared.addFailed(&failure, comparedFamily(o, resembled != nil))
+	c.addFailed(&failure, comparedFamily(o, resembled != nil))
 }
 
 // comparedFamily names the family of a failed test. The tests of one script form a family, and so do the other tests
@@ -136,7 +138,7 @@ const (
 const maxShrunkRuns = 24
 
 // compareShrunk adds the runs that shrinking has left in dirs. If there are too many, it picks them at even distances.
-func (s *shrinker) compareShrunk(f *results.Failure, dirs []string) {
+func (s *Explainer) compareShrunk(f *results.Failure, dirs []string) {
 	wanted := min(len(dirs), maxShrunkRuns)
 	for i := range wanted {
 		o, err := trial.LoadOutcome(rundir.Directory(dirs[i*len(dirs)/wanted]))
@@ -144,32 +146,31 @@ func (s *shrinker) compareShrunk(f *results.Failure, dirs []string) {
 			// A run that was cut short may lack its files.
 			continue
 		}
-		o.By = s.runner.by
-		s.ledger.addToComparison(o, observe(o, nil), f)
+		o.By = s.By
+		o.Lines = coverage.CountLines(o.Run.Logs)
+		s.Contrast.Add(o, f)
 	}
 }
 
 // compareVariants runs further tests to compare a failure with, until it has enough or ctx ends. These tests are not
 // part of the result, so an error ends them without being reported.
-func (s *shrinker) compareVariants(ctx context.Context, f *results.Failure) {
-	if s.subject.OnlyRules != nil {
-		// A checklist compares nothing; see [ledger.addToComparison].
-		return
-	}
+func (s *Explainer) compareVariants(ctx context.Context, f *results.Failure) {
 	original, err := trial.LoadTest(rundir.Directory(f.Run.Dir))
 	if err != nil {
 		return
 	}
-	failedBefore, _, passedBefore := s.ledger.compared.counts(f)
+	failedBefore, _, passedBefore := s.Contrast.counts(f)
 	if !original.Faults.HasFaults() && passedBefore == 0 {
 		// The system fails even without faults and has never passed, so there would be no passed test to compare with.
 		return
 	}
-	original.Plan.Runs = s.subject.Plan.Runs
+	original.Plan.Runs = s.Subject.Plan.Runs
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	maxTests := maxTestsPerFailure * s.subject.Timing.ComparedFailures
-	for n := 0; n < maxTests && s.runner.testers.await(ctx); n++ {
+	maxTests := maxTestsPerFailure * s.Subject.Timing.ComparedFailures
+	var running errgroup.Group
+	running.SetLimit(s.MostAtOnce)
+	for n := 0; n < maxTests && ctx.Err() == nil; n++ {
 		lacksFailed, lacksContrast := s.comparisonLacks(f, failedBefore)
 		if !lacksFailed && !lacksContrast {
 			break
@@ -179,27 +180,26 @@ func (s *shrinker) compareVariants(ctx context.Context, f *results.Failure) {
 		if err != nil {
 			break
 		}
-		s.runner.testers.start(func() error {
-			o, err := s.runner.run(ctx, next)
+		running.Go(func() error {
+			o, err := s.Run(ctx, next)
 			if err != nil {
 				cancel()
-				return nil
+				return err
 			}
-			s.ledger.addToComparison(o, observe(o, nil), resembled)
-			discard(o.Run.Dir)
+			s.Contrast.Add(o, resembled)
+			trial.Discard(o.Run.Dir)
 			return nil
 		})
 	}
-	// The tests above return no error. One of an earlier test is already part of the result.
-	_ = s.runner.testers.group.Wait()
+	_ = running.Wait()
 }
 
 // comparisonLacks reports whether the comparison for f needs more tests that fail like it, and whether it needs more
 // contrast, which means passed tests or failed tests of other families. The first failedBefore failures do not count,
 // because they include the runs of shrinking, which may all have one seed.
-func (s *shrinker) comparisonLacks(f *results.Failure, failedBefore int) (lacksFailed, lacksContrast bool) {
-	wanted := s.subject.Timing.ComparedFailures
-	failed, families, passed := s.ledger.compared.counts(f)
+func (s *Explainer) comparisonLacks(f *results.Failure, failedBefore int) (lacksFailed, lacksContrast bool) {
+	wanted := s.Subject.Timing.ComparedFailures
+	failed, families, passed := s.Contrast.counts(f)
 	lacksPassed := passed < passedPerFailure*wanted
 	// A script cannot be shrunk, so only other tests that fail show which of its moves matter.
 	lacksFamilies := f.Rule != "" && families < wantedFamilies
@@ -233,9 +233,9 @@ const (
 
 // usefulKinds returns the kinds of tests that can supply what a comparison lacks, in the order in which they take
 // turns. Variants are the most likely to fail again. The other kinds are more likely to pass, or to add a family.
-func (s *shrinker) usefulKinds(lacksFailed, lacksContrast bool) []comparedKind {
+func (s *Explainer) usefulKinds(lacksFailed, lacksContrast bool) []comparedKind {
 	switch {
-	case s.ledger.result.Calibration == nil:
+	case s.NeighbourOf == nil:
 		// The times of the other kinds follow from the calibration.
 		return []comparedKind{comparedVariant}
 	case lacksFailed && lacksContrast:
@@ -256,45 +256,50 @@ func keepsOriginalSeed(n int) bool {
 
 // nextToCompare returns a test for the comparison with a failure, and that failure if the test resembles it. The
 // variants of a script have all its moves in common, so its neighbours in the table of cells are tried too.
-func (s *shrinker) nextToCompare(
+func (s *Explainer) nextToCompare(
 	f *results.Failure, failed trial.Test, kind comparedKind, keepsSeed bool,
 ) (next trial.Test, resembled *results.Failure, err error) {
 	switch kind {
 	case comparedDrawn:
-		drawnTest, err := s.ledger.next(s.drawn)
+		drawnTest, err := s.Draw()
 		if err != nil {
 			return next, nil, err
 		}
 		return *drawnTest, nil, nil
 	case comparedNeighbour:
-		if neighbour, has := s.cells.NeighbourOf(f.Rule); has {
+		if neighbour, has := s.NeighbourOf(f.Rule); has {
 			return neighbour, f, nil
 		}
 	case comparedVariant:
 		// The variant is made below, where it also replaces a missing neighbour.
 	}
-	return sources.VariantOf(s.subject, failed, keepsSeed), f, nil
+	return sources.VariantOf(s.Subject.Runner, failed, s.Subject.NextSeed(), keepsSeed), f, nil
 }
 
-// explainAll adds to the run of each failure what its tests have in common, and writes its reports again.
-func (s *shrinker) explainAll() {
-	for i := range s.ledger.result.Failures {
-		f := &s.ledger.result.Failures[i]
+// Explain adds to the run of each failure what its tests have in common, and writes its reports again.
+func (s *Explainer) Explain(result results.Exploration) results.Exploration {
+	result.Failures = slices.Clone(result.Failures)
+	for i := range result.Failures {
+		f := &result.Failures[i]
 		if f.Checker == trial.StartChecker {
 			// A start test has neither faults nor clients, so it cannot be compared with other tests.
 			continue
 		}
-		shared := s.ledger.compared.sharedEvents(f)
+		shared := s.Contrast.sharedEvents(f)
 		if len(shared) == 0 {
 			continue
 		}
 		dir := rundir.Directory(f.Run.Dir)
-		if err := saveShared(dir, shared); err != nil {
-			s.ledger.note("what the failed tests have in common was not saved: %v", err)
-			continue
+		err := saveShared(dir, shared)
+		if err == nil {
+			err = trial.Redescribe(s.Subject.Runner, f, dir)
 		}
-		s.ledger.noteUnwritten(redescribe(s.subject.Runner, f, dir))
+		if err != nil {
+			note := "what the failed tests have in common was not saved: " + err.Error()
+			result.Notes = append(slices.Clip(result.Notes), note)
+		}
 	}
+	return result
 }
 
 // maxSharedLine is the number of characters of a line that a run keeps.

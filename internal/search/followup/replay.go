@@ -1,7 +1,8 @@
-package search
+package followup
 
 import (
 	"context"
+	"slices"
 
 	"github.com/capsize-raft/capsize/internal/base/mask"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -10,14 +11,15 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// replayAll runs the test of each failure again in a new process, and records in the failure whether the history was
-// the same. It does nothing in real time.
-func (s *shrinker) replayAll(ctx context.Context) {
-	if s.subject.Timing.WallClock {
-		return
+// Replay runs the test of each failure again in a new process, and returns the result with failures that say whether
+// the history was the same. It does nothing in real time.
+func (s *Explainer) Replay(ctx context.Context, result results.Exploration) results.Exploration {
+	if s.Subject.Timing.WallClock {
+		return result
 	}
-	for i := range s.ledger.result.Failures {
-		f := &s.ledger.result.Failures[i]
+	result.Failures = slices.Clone(result.Failures)
+	for i := range result.Failures {
+		f := &result.Failures[i]
 		if f.Checker == trial.StartChecker {
 			// A cluster that did not start has no history.
 			continue
@@ -25,7 +27,7 @@ func (s *shrinker) replayAll(ctx context.Context) {
 		replayed, err := s.replayFailure(ctx, f)
 		switch {
 		case ctx.Err() != nil:
-			return
+			return result
 		case err != nil:
 			f.Repeated = mask.Lines("the test could not be repeated: " + err.Error())
 		case !replayed.Exact:
@@ -34,13 +36,14 @@ func (s *shrinker) replayAll(ctx context.Context) {
 			f.Repeated = replayed.Text
 		}
 	}
+	return result
 }
 
 // replayFailure runs the saved plan of a failure, as its printed command does, and compares the two histories.
 //
 // They can differ because the first run shared its process with earlier tests. If new processes agree on a history that
 // fails in the same way, the failure gets such a run instead, so that its report shows what its command repeats.
-func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (trial.RecordComparison, error) {
+func (s *Explainer) replayFailure(ctx context.Context, f *results.Failure) (trial.RecordComparison, error) {
 	first, err := trial.LoadOutcome(rundir.Directory(f.Run.Dir))
 	if err != nil {
 		return trial.RecordComparison{}, err
@@ -51,7 +54,7 @@ func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (trial
 	}
 	defer func() {
 		if f.Run.Dir != second.Run.Dir {
-			discard(second.Run.Dir)
+			trial.Discard(second.Run.Dir)
 		}
 	}()
 	if comparison.Exact || !second.FailsLike(first.Judgement) {
@@ -61,7 +64,7 @@ func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (trial
 	if err != nil {
 		return comparison, err
 	}
-	discard(third.Run.Dir)
+	trial.Discard(third.Run.Dir)
 	if !amongNew.Exact {
 		return comparison, nil
 	}
@@ -70,26 +73,26 @@ func (s *shrinker) replayFailure(ctx context.Context, f *results.Failure) (trial
 	if err := second.Facts.Save(dir); err != nil {
 		return comparison, err
 	}
-	return amongNew, redescribe(s.subject.Runner, f, dir)
+	return amongNew, trial.Redescribe(s.Subject.Runner, f, dir)
 }
 
 // repeatInNewProcess runs the saved plan of a run that a checker has failed, and compares the new run with it.
-func (s *shrinker) repeatInNewProcess(ctx context.Context, failed *trial.Outcome, checker string) (
+func (s *Explainer) repeatInNewProcess(ctx context.Context, failed *trial.Outcome, checker string) (
 	*trial.Outcome, trial.RecordComparison, error,
 ) {
 	saved, err := trial.LoadTest(rundir.Directory(failed.Run.Dir))
 	if err != nil {
 		return nil, trial.RecordComparison{}, err
 	}
-	saved.Plan.Runs = s.subject.Plan.Runs
+	saved.Plan.Runs = s.Subject.Plan.Runs
 	saved.NeedsNewProcess = true
-	result, err := s.subject.Runner.Run(ctx, saved)
+	result, err := s.Subject.Runner.Run(ctx, saved)
 	if err != nil {
 		return nil, trial.RecordComparison{}, err
 	}
 	again, err := trial.LoadOutcome(rundir.Directory(result.Run.Dir))
 	if err != nil {
-		discard(result.Run.Dir)
+		trial.Discard(result.Run.Dir)
 		return nil, trial.RecordComparison{}, err
 	}
 	failsAgain := tally.ViolationOf(result.Judgement, []string{checker}) != nil

@@ -1,4 +1,4 @@
-package search
+package followup
 
 import (
 	"cmp"
@@ -14,11 +14,11 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/findings/known/shipped"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
-	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/search/subject"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
@@ -26,19 +26,51 @@ import (
 // but a new bug can have the same symptom as one of them. The comparison runs after the search, so that it takes no
 // time from the tests.
 
-// A releaseComparison is the step that repeats the excused tests of a working copy with its release.
-type releaseComparison struct {
-	subject *subject.Subject
-	ledger  *ledger
-	runner  *runner
-	// out receives the progress of the build. It may be nil.
-	out io.Writer
-	// parallel is the number of tests that may run at the same time.
-	parallel int
+// A Release compares the tests of a working copy with its release. It is safe for concurrent use.
+type Release struct {
+	Runner trial.Runner
+	// Plan names the working copy, and Copy is its state.
+	Plan plans.Plan
+	Copy *workcopy.State
+	// Out receives the progress of the build. It may be nil.
+	Out     io.Writer
+	Console *Console
 
-	// building guards release, which is empty until it has been built.
+	// building guards version, which is empty until the release has been built.
 	building sync.Mutex
-	release  string
+	version  string
+}
+
+// Excused is what the tests of a working copy have shown about the shipped entries. Its zero value has no test.
+type Excused struct{ entries []*entryComparison }
+
+// Searched describes the search whose excused tests are compared with the release.
+type Searched struct {
+	Excused
+	// Spent is the time that its tests have taken.
+	Spent time.Duration
+	// IsOfNight is true if the search is a part of a night, which keeps its budget.
+	IsOfNight bool
+	// Parallel is the number of tests that may run at the same time.
+	Parallel int
+	Run      Run
+	// EndsAt reports whether the search wants no further violation after this one.
+	EndsAt func(*trial.Outcome) bool
+}
+
+// Findings are what a comparison adds to the result of its search.
+type Findings struct {
+	trial.Remarks
+	// Violations has the tests that the working copy has failed. Their directories are kept.
+	Violations []*trial.Outcome
+}
+
+// A releaseComparison is a call of [Release.Compare] in progress.
+type releaseComparison struct {
+	*Release
+	Searched
+	found    Findings
+	nextSeed func() uint64
 }
 
 const (
@@ -68,47 +100,51 @@ type entryComparison struct {
 	failedVariants []trial.Test
 }
 
-// rememberExcused notes the shipped entries that have excused a test of a working copy. The caller holds the lock.
-func (l *ledger) rememberExcused(o *trial.Outcome) {
-	if l.subject.Described.WorkingCopy == nil {
-		return
-	}
+// Add notes the shipped entries that have excused a test of a working copy.
+func (e *Excused) Add(o *trial.Outcome) {
 	for _, count := range known.Occurred(o.Judgement.Known) {
 		if !shipped.Has(count.Entry) {
 			continue
 		}
-		at := slices.IndexFunc(l.comparisons, func(c *entryComparison) bool { return c.entry == count.Entry })
+		at := slices.IndexFunc(e.entries, func(c *entryComparison) bool { return c.entry == count.Entry })
 		if at < 0 {
-			at = len(l.comparisons)
+			at = len(e.entries)
 			listed := lists.Map(o.Judgement.Known, func(c known.Count) known.Entry { return c.Entry })
-			l.comparisons = append(l.comparisons, &entryComparison{entry: count.Entry, listed: listed})
+			e.entries = append(e.entries, &entryComparison{entry: count.Entry, listed: listed})
 		}
-		if c := l.comparisons[at]; len(c.untried) < maxExcusedTests {
+		if c := e.entries[at]; len(c.untried) < maxExcusedTests {
 			c.untried = append(c.untried, o.Test)
 		}
 	}
 }
 
-// compareWithRelease reports a known finding as a failure if the working copy has it far more often than the release.
-func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
-	if len(r.ledger.comparisons) == 0 || !r.mayContinue(ctx) {
+// Compare finds the known findings that the working copy has far more often than the release, and returns them as
+// violations. It returns what it has found so far together with an error.
+func (r *Release) Compare(ctx context.Context, s Searched) (Findings, error) {
+	c := releaseComparison{Release: r, Searched: s, nextSeed: seedsAfter(trial.Test{Plan: r.Plan})}
+	err := c.compare(ctx)
+	return c.found, err
+}
+
+func (r *releaseComparison) compare(ctx context.Context) error {
+	if len(r.entries) == 0 || ctx.Err() != nil {
 		return nil
 	}
-	release, err := r.buildRelease(ctx)
+	release, err := r.build(ctx)
 	if err != nil {
-		r.ledger.tally.Obstruct(rundir.StatusUnknown, "The known findings may be new, because the release was not built")
-		r.ledger.note("%v", err)
+		r.found.Obstruct("The known findings may be new, because the release was not built")
+		r.found.Note("%v", err)
 		return nil
 	}
 	// The entries that have excused the most tests come first, because the time may not suffice for all.
-	slices.SortStableFunc(r.ledger.comparisons, func(a, b *entryComparison) int {
+	slices.SortStableFunc(r.entries, func(a, b *entryComparison) int {
 		return cmp.Compare(len(b.untried), len(a.untried))
 	})
 	began := time.Now()
 	if err := r.compareInTurns(ctx, release, began); err != nil {
 		return err
 	}
-	for _, c := range r.ledger.comparisons {
+	for _, c := range r.entries {
 		// [releaseComparison.compareOnce] has already shown the findings for which IsNew is true. IsOnlyInCopy needs
 		// less evidence, so it is asked only now, when no more will come.
 		if r.mayContinue(ctx) && !c.IsNew() && c.IsOnlyInCopy() {
@@ -123,19 +159,19 @@ func (r *releaseComparison) compareWithRelease(ctx context.Context) error {
 
 // mayContinue reports whether the search is neither interrupted, nor has found all that it was asked for.
 func (r *releaseComparison) mayContinue(ctx context.Context) bool {
-	return ctx.Err() == nil && !r.ledger.hasFoundEnough()
+	return ctx.Err() == nil && !slices.ContainsFunc(r.found.Violations, r.EndsAt)
 }
 
 // compareInTurns lets the comparisons take one step each, again and again, until none of them needs another.
 func (r *releaseComparison) compareInTurns(ctx context.Context, release string, began time.Time) error {
-	searched := r.ledger.result.Spent
+	searched := r.Spent
 	suspiciousLimit := max(searched, minSuspiciousTime)
-	if r.ledger.after != nil {
+	if r.IsOfNight {
 		suspiciousLimit = searched / nightShare
 	}
 	needsMore := func(c *entryComparison) bool { return c.needsMore(time.Since(began), searched, suspiciousLimit) }
-	for slices.ContainsFunc(r.ledger.comparisons, needsMore) {
-		for _, c := range r.ledger.comparisons {
+	for slices.ContainsFunc(r.entries, needsMore) {
+		for _, c := range r.entries {
 			if !r.mayContinue(ctx) {
 				return nil
 			}
@@ -162,29 +198,27 @@ func (c *entryComparison) needsMore(elapsed, searched, suspiciousLimit time.Dura
 	return hasTests && hasTime && !c.IsNew()
 }
 
-// buildRelease builds the release on which the working copy is based. If no tag names that release, it is the
+// build builds the release on which the working copy is based. If no tag names that release, it is the
 // one that the entries describe. It returns the version, and builds nothing once it has succeeded.
-func (r *releaseComparison) buildRelease(ctx context.Context) (release string, err error) {
+func (r *Release) build(ctx context.Context) (release string, err error) {
 	r.building.Lock()
 	defer r.building.Unlock()
-	if r.release != "" {
-		return r.release, nil
+	if r.version != "" {
+		return r.version, nil
 	}
-	described := shipped.Release(r.subject.Plan.System)
-	base := cmp.Or(r.subject.Described.WorkingCopy.Base(ctx, described), described)
+	described := shipped.Release(r.Plan.System)
+	base := cmp.Or(r.Copy.Base(ctx, described), described)
 	if base == "" {
 		return "", errors.New("the history of the working copy has no tag of a release")
 	}
-	r.ledger.mu.Lock()
-	plan := r.subject.Plan
-	r.ledger.mu.Unlock()
+	plan := r.Plan
 	// No other release may stand in for this one, because its bugs would be taken for those of the working copy's.
-	r.ledger.say("comparing with the release %s", base)
+	r.Console.Sayf("comparing with the release %s", base)
 	plan.SystemVersion = base
-	if _, err := r.subject.Runner.Describe(ctx, plan, r.out); err != nil {
+	if _, err := r.Runner.Describe(ctx, plan, r.Out); err != nil {
 		return "", fmt.Errorf("the release %s, on which the working copy is based, cannot be built: %w", base, err)
 	}
-	r.release = base
+	r.version = base
 	return base, nil
 }
 
@@ -210,8 +244,8 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 	}
 	// The tests that the release has passed are varied in turn. There is at least one: either it waits for its variant,
 	// or none is left to repeat, in which case [entryComparison.needsMore] allows a step only if there is one.
-	variant := r.variantOf(c.passedByRelease[c.Variants()%len(c.passedByRelease)])
-	answers, err := r.failsWith(ctx, variant, c.entry, release, r.subject.Plan.SystemVersion)
+	variant := r.variantOf(c.passedByRelease[c.Variants()%len(c.passedByRelease)], r.nextSeed())
+	answers, err := r.failsWith(ctx, variant, c.entry, release, r.Plan.SystemVersion)
 	if err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -231,38 +265,43 @@ func (r *releaseComparison) compareOnce(ctx context.Context, c *entryComparison,
 func (r *releaseComparison) failsWith(
 	ctx context.Context, t trial.Test, entry known.Entry, versions ...string,
 ) ([]recurrence.Answer, error) {
-	answers := make([]recurrence.Answer, len(versions))
+	outcomes := make([]*trial.Outcome, len(versions))
 	var group errgroup.Group
-	group.SetLimit(r.parallel)
+	group.SetLimit(r.Parallel)
 	for i, version := range versions {
-		group.Go(func() error {
+		group.Go(func() (err error) {
 			withVersion := t
 			withVersion.Plan.SystemVersion = version
-			o, err := r.runner.run(ctx, withVersion)
-			if err != nil {
-				return err
-			}
-			if o.HasMet(entry) || o.Violation(nil) != nil {
-				answers[i] = recurrence.Fails
-			} else if o.Decided() {
-				answers[i] = recurrence.Passes
-			}
-			r.recordIfViolated(o)
-			return nil
+			outcomes[i], err = r.Run(ctx, withVersion)
+			return err
 		})
 	}
 	err := group.Wait()
+	answers := make([]recurrence.Answer, len(versions))
+	for i, o := range outcomes {
+		if o == nil {
+			continue
+		}
+		if o.HasMet(entry) || o.Violation(nil) != nil {
+			answers[i] = recurrence.Fails
+		} else if o.Decided() {
+			answers[i] = recurrence.Passes
+		}
+		r.recordIfViolated(o)
+	}
 	return answers, err
 }
 
 // recordIfViolated records a test of the working copy with a violation, and discards any other. It reports
 // whether it has recorded the test.
 func (r *releaseComparison) recordIfViolated(o *trial.Outcome) bool {
+	r.found.Notes = append(r.found.Notes, o.Remarks.Notes...)
+	r.found.Obstacles = append(r.found.Obstacles, o.Remarks.Obstacles...)
 	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil {
-		discard(o.Run.Dir)
+		trial.Discard(o.Run.Dir)
 		return false
 	}
-	r.ledger.record(o)
+	r.found.Violations = append(r.found.Violations, o)
 	return true
 }
 
@@ -274,7 +313,7 @@ func (r *releaseComparison) showNewFinding(ctx context.Context, c *entryComparis
 	listed := lists.Filter(c.listed, func(e known.Entry) bool { return e != c.entry })
 	for _, t := range slices.Concat(c.passedByRelease, c.failedVariants, c.untried) {
 		t.Plan.Known = lists.Map(listed, known.Entry.JSON)
-		o, err := r.runner.run(ctx, t)
+		o, err := r.Run(ctx, t)
 		if err != nil {
 			return err
 		}
@@ -291,7 +330,7 @@ func (r *releaseComparison) showNewFinding(ctx context.Context, c *entryComparis
 // test has shown its harm.
 func (r *releaseComparison) describeComparisons(release string, took time.Duration) {
 	var repeated, shared, variants int
-	for _, c := range r.ledger.comparisons {
+	for _, c := range r.entries {
 		repeated += c.Repeated
 		shared += c.Shared
 		variants += c.Variants()
@@ -300,10 +339,10 @@ func (r *releaseComparison) describeComparisons(release string, took time.Durati
 		}
 		difference := fmt.Sprintf("%q occurs in %d of %s with the working copy, but in %d with the release %s",
 			c.entry.Title(), c.Copy.Failed, words.Plural(c.Variants(), "variant"), c.Release.Failed, release)
-		r.ledger.note("a finding does not count as known: %s", difference)
-		r.ledger.tally.Obstruct(rundir.StatusUnknown, "A known finding may be new: "+difference)
+		r.found.Note("a finding does not count as known: %s", difference)
+		r.found.Obstruct("A known finding may be new: " + difference)
 	}
-	r.ledger.note("the release %s failed %d of %s with known findings too; the comparison took %s, with %s of the others",
+	r.found.Note("the release %s failed %d of %s with known findings too; the comparison took %s, with %s of the others",
 		release, shared, words.Plural(repeated, "repeated test"), words.Duration(took),
 		words.Plural(variants, "variant"))
 }

@@ -1,4 +1,4 @@
-package search
+package followup
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -63,10 +64,9 @@ func OnRelease(ctx context.Context, runner trial.Runner, run rundir.Directory, o
 	defer rundir.LinkLatest(test.Plan.Runs, string(run))
 	runner, end := runner.Begin(&test.Plan)
 	defer end()
-	s := newSearch(runner, Options{Plan: test.Plan, Out: out})
-	s.subject.Described.WorkingCopy = facts.WorkingCopy
+	release := Release{Runner: runner, Plan: test.Plan, Copy: facts.WorkingCopy, Out: out, Console: NewConsole(out, false)}
 	// No verdict depends on the answer, so real processes get no extra time for a failure that looks new.
-	answer, err := s.release.findOrigin(ctx, failed, releaseVariantTime)
+	answer, err := release.findOrigin(ctx, failed, releaseVariantTime)
 	switch {
 	case ctx.Err() != nil:
 		return ""
@@ -76,10 +76,10 @@ func OnRelease(ctx context.Context, runner trial.Runner, run rundir.Directory, o
 	return answer.String()
 }
 
-// settleOpenBug keeps the violation of a test from counting if it may be an open bug whose hook the working copy has
+// SettleOpenBug keeps the violation of a test from counting if it may be an open bug whose hook the working copy has
 // lost. If the release shows that it is this bug, it becomes a known finding. If the release shows neither that nor
 // the opposite, the search is at best unknown. In both cases the search goes on, so that it can still find a new bug.
-func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome) {
+func (r *Release) SettleOpenBug(ctx context.Context, o *trial.Outcome) {
 	if o.Facts.WorkingCopy == nil || o.CountedViolation() == nil || len(o.SuspectedEntries()) == 0 {
 		return
 	}
@@ -94,15 +94,13 @@ func (r *releaseComparison) settleOpenBug(ctx context.Context, o *trial.Outcome)
 		return
 	}
 	o.Ignored = true
-	r.ledger.mu.Lock()
-	defer r.ledger.mu.Unlock()
 	if err == nil && answer.isOpenBug() {
 		countAsKnown(o, answer.openBug)
-		r.ledger.note("a failure counts as the known finding %q, whose hook is lost, because the release %s fails in "+
+		o.Remarks.Note("a failure counts as the known finding %q, whose hook is lost, because the release %s fails in "+
 			"the same way without that entry", answer.openBug.Title(), answer.release)
 		return
 	}
-	r.ledger.tally.Obstruct(rundir.StatusUnknown, "A failure may be an open bug whose hook is lost: "+o.Title())
+	o.Remarks.Obstruct("A failure may be an open bug whose hook is lost: " + o.Title())
 	if err != nil {
 		o.Doubt = "it may be an open bug whose hook is lost: " + err.Error()
 	} else {
@@ -173,18 +171,18 @@ func (o *origin) needsVariant(elapsed, suspiciousLimit time.Duration) bool {
 // findOrigin runs a failed test with the release. Unless that fails too, variants follow with both programs; see
 // [origin.needsVariant] for how long. While the failure looks new, they may run until realSuspiciousLimit with real
 // processes, and until virtualSuspiciousLimit in virtual time.
-func (r *releaseComparison) findOrigin(
+func (r *Release) findOrigin(
 	ctx context.Context, failed *trial.Outcome, realSuspiciousLimit time.Duration,
 ) (o origin, err error) {
-	o.runner = r.subject.Runner
-	o.release, err = r.buildRelease(ctx)
+	o.runner = r.Runner
+	o.release, err = r.build(ctx)
 	if err != nil {
 		return o, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
 	suspiciousLimit := virtualSuspiciousLimit
-	if r.subject.Timing.WallClock {
+	if r.Plan.Cluster != plans.Virtual {
 		suspiciousLimit = realSuspiciousLimit
 	}
 	began := time.Now()
@@ -197,8 +195,9 @@ func (r *releaseComparison) findOrigin(
 	if answer == recurrence.Fails {
 		o.Shared++
 	}
+	nextSeed := seedsAfter(failed.Test)
 	for ctx.Err() == nil && o.needsVariant(time.Since(began), suspiciousLimit) {
-		if err := o.addVariant(ctx, r.variantOf(failed.Test), failed); err != nil {
+		if err := o.addVariant(ctx, r.variantOf(failed.Test, nextSeed()), failed); err != nil {
 			return o, err
 		}
 	}
@@ -206,10 +205,8 @@ func (r *releaseComparison) findOrigin(
 }
 
 // variantOf returns a variant with another seed, because the same seed would favour the program that has failed.
-func (r *releaseComparison) variantOf(t trial.Test) trial.Test {
-	r.ledger.mu.Lock()
-	defer r.ledger.mu.Unlock()
-	return sources.VariantOf(r.subject, t, false /* keepsSeed */)
+func (r *Release) variantOf(t trial.Test, seed uint64) trial.Test {
+	return sources.VariantOf(r.Runner, t, seed, false /* keepsSeed */)
 }
 
 // addVariant runs a variant with the release and with the working copy, and counts which of them fail like failed.

@@ -1,4 +1,4 @@
-package search
+package followup
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/reports"
 )
 
@@ -34,12 +35,12 @@ func hasGroups(run *results.Run) bool {
 
 // passedTest describes a run that has passed by all its events. Unlike those of a failed run, they include the lines of
 // the first start, so that a line which a node logs at every start cannot seem to explain a failure.
-func passedTest(run *reports.Run, seen observation) (test contrastTest) {
+func passedTest(run *reports.Run, lines map[string]map[string]int) (test contrastTest) {
 	t := timelineOf(run)
 	for _, e := range timeline.EventsOf(t, t.End()) {
 		test.Events = append(test.Events, contrastEvent{Event: e})
 	}
-	for node, templates := range seen.templates {
+	for node, templates := range lines {
 		for template := range templates {
 			test.Events = append(test.Events, contrastEvent{Kind: template, Node: node})
 		}
@@ -107,9 +108,9 @@ func linesBefore(run *reports.Run, node string, until time.Duration) (events []c
 	// The empty template counts as seen, so that lines which are too short for a template are omitted.
 	seen := map[string]bool{"": true}
 	for _, e := range slices.Backward(lines) {
-		e.Kind = templateOf(e.Line)
+		e.Kind = coverage.TemplateOf(e.Line)
 		// A template holds a secret if masking changes it. This is a function so that only new templates are masked.
-		hasSecret := func() bool { return templateOf(mask.Text(e.Line)) != e.Kind }
+		hasSecret := func() bool { return coverage.TemplateOf(mask.Text(e.Line)) != e.Kind }
 		if !seen[e.Kind] && !isCausedByFault(e.Line) && !hasSecret() {
 			events = append(events, e)
 		}
@@ -125,7 +126,7 @@ func timedLines(run *reports.Run, node string, until time.Duration) (lines []con
 	// A line without a timestamp gets the time of the line before it. Until the first timestamp, the time is negative,
 	// so those lines are omitted like the ones that precede the clients.
 	at := time.Duration(-1)
-	eachLine(run.Logs[node], func(line string, offset int64) {
+	coverage.EachLine(run.Logs[node], func(line string, offset int64) {
 		if now, isTimed := clock.Of([]byte(line), offset); isTimed {
 			at = now
 		}

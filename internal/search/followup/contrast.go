@@ -1,4 +1,4 @@
-package search
+package followup
 
 // This file finds the events that separate the tests which have failed in one way from those which have passed.
 //

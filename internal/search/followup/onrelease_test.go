@@ -1,6 +1,12 @@
-package search
+package followup
 
 import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -8,10 +14,13 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
+	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
@@ -113,5 +122,43 @@ func TestOnlyAnEntryWhoseHookIsLostIsUnrecognized(t *testing.T) {
 	}
 	if got, want := o.UnrecognizedEntries(), entries[:2]; !slices.Equal(got, want) {
 		t.Errorf("the unrecognized entries are %v, want %v", got, want)
+	}
+}
+
+// builder is a runner that can build every release but one.
+type builder struct {
+	subjecttest.Runner
+	broken string
+	asked  []string
+}
+
+func (b *builder) Describe(_ context.Context, plan plans.Plan, _ io.Writer) (d trial.Description, err error) {
+	b.asked = append(b.asked, plan.SystemVersion)
+	if plan.SystemVersion == b.broken {
+		err = errors.New("no such module")
+	}
+	return d, err
+}
+
+func TestNoOtherReleaseStandsInForThatOfTheWorkingCopy(t *testing.T) {
+	const own = "v1.5.0"
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module github.com/hashicorp/raft\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, args := range []string{"init", "-c user.name=a -c user.email=a@example.test commit --allow-empty -m a", "tag " + own} {
+		if output, err := exec.Command("git", append([]string{"-C", dir}, strings.Fields(args)...)...).CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v: %s", args, err, output)
+		}
+	}
+	for _, broken := range []string{own, "v1.6.0"} {
+		plan := plans.Default()
+		plan.System = "hashicorp-raft"
+		b := &builder{broken: broken}
+		release := Release{Runner: b, Plan: plan, Copy: &workcopy.State{Checkout: dir, Directory: dir}, Console: NewConsole(nil, false)}
+		_, err := release.build(t.Context())
+		if !slices.Equal(b.asked, []string{own}) || (err != nil) != (broken == own) || err != nil && !strings.Contains(err.Error(), own) {
+			t.Errorf("%s cannot be built, and the search has tried %q: %v", broken, b.asked, err)
+		}
 	}
 }
