@@ -107,7 +107,7 @@ var mayImport = map[string][]string{
 	"ci/suites":                {"lockstep"},
 	"ci/pairs":                 {"programs/raftnode"},
 	"ci/bench/linearizability": {"ci/bench/internal", "checkers", "histories"},
-	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "ci/internal/measure", "commands/bisect", "commands/suite", "harness", "record/rundir", "results"},
+	"ci/bench/planted":         {"ci/bench/internal", "ci/internal/libraryedit", "ci/internal/measure", "commands/bisect", "commands/suite", "harness", "record/rundir", "reports", "results"},
 	"ci/bench/realbugs":        {"ci/bench/internal", "ci/internal/measure", "results", "plans", "commands/regress", "harness", "search", "virtual"},
 	"ci/bench/speed":           {"ci/bench/internal", "commands/suite", "results"},
 	"ci/bench/report":          {"ci/bench/internal", "histories"},

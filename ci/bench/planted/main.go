@@ -1,10 +1,12 @@
 // Command planted compares how well builds of the checker find bugs that were planted in hashicorp/raft and etcd-raft.
 // It commits each bug on a branch of its library, and searches that working copy as a maintainer would.
 //
-//	go run ./ci/bench/planted [-bugs FILE] [-run REGEXP] [-seeds 3] [-budget 1m] [-rename] [-out DIR] CHECKER...
+//	go run ./ci/bench/planted [-bugs FILE] [-run REGEXP] [-seeds 5] [-budget 1m] [-rename] [-out DIR] CHECKER...
 //
 // It prints a row for each search, whose name has the bug and the numbers of the checker and the seed. The seconds end
-// with the first finding, or with the last test if none counts. A finding counts only if the same test has no violation
+// with the first finding, or with the last test if none counts. They exclude the builds, and a search runs one test at
+// a time, so on an idle machine they are its processor time. A last table has the checkers side by side. A finding
+// counts only if the same test has no violation
 // without the bug.
 //
 // A file of bugs maps each name to a system and an edit, which replaces the first occurrence of a text. The ten bugs of
@@ -52,10 +54,14 @@ import (
 	"github.com/capsize-raft/capsize/internal/results"
 )
 
+// allBugs names the files with the bugs of the libraries.
+const allBugs = "ci/bench/planted/development.yaml,ci/bench/planted/set-aside.yaml,ci/bench/planted/rare.yaml," +
+	"ci/bench/planted/public.yaml,ci/bench/planted/public-set-aside.yaml,ci/bench/planted/fixed.yaml"
+
 var (
-	bugFile = flag.String("bugs", "ci/bench/planted/development.yaml", "`files` with the bugs, separated by commas")
+	bugFile = flag.String("bugs", allBugs, "`files` with the bugs, separated by commas")
 	pattern = flag.String("run", "", "search only the bugs whose name or system matches this `regexp`")
-	seeds   = flag.Int("seeds", 3, "`number` of searches for each bug and checker")
+	seeds   = flag.Int("seeds", 5, "`number` of searches for each bug and checker")
 	budget  = flag.Duration("budget", time.Minute, "`duration` of each search of a library")
 	renames = flag.Bool("rename", false, "also rename all local variables and unexported functions of the library")
 	bisects = flag.Bool("bisect", false, "hide each bug among harmless commits, and measure checker bisect")
@@ -128,6 +134,7 @@ func findCheckers(names []string) ([]string, error) {
 func searchAll(ctx context.Context, bugs map[string]bug, checkers []string) error {
 	var searches []measure.Search
 	var failures []error
+	times := make(findings)
 	for _, name := range slices.Sorted(maps.Keys(bugs)) {
 		b := bugs[name]
 		workingCopy := filepath.Join(*outDir, name, "raft")
@@ -139,12 +146,14 @@ func searchAll(ctx context.Context, bugs map[string]bug, checkers []string) erro
 				label := fmt.Sprintf("%s/checker%d-seed%d", name, i+1, seed)
 				s := search{checker: checker, system: b.System, seed: seed, workingCopy: workingCopy, isReal: b.isReal()}
 				s.dir = filepath.Join(*outDir, label)
+				s.endsAtFinding = true
 				run := func(ctx context.Context) (*results.Exploration, error) {
-					found, err := s.measure(ctx, "--shrink", "0")
+					found, err := s.measure(ctx, "--shrink", "0", "--parallel", "1")
 					if err != nil {
 						failures = append(failures, fmt.Errorf("%s: %w", s.dir, err))
 						found = &results.Exploration{Status: int(harness.StatusFailed)}
 					}
+					times.add(name, i, found)
 					return found, nil
 				}
 				searches = append(searches, measure.Search{Name: label, Expect: results.ExpectEither, Run: run})
@@ -152,5 +161,6 @@ func searchAll(ctx context.Context, bugs map[string]bug, checkers []string) erro
 		}
 	}
 	_, err := measure.Run(ctx, searches, os.Stdout, false)
+	fmt.Print("\n", times.table(len(checkers), *seeds))
 	return errors.Join(append(failures, err)...)
 }

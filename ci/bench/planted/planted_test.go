@@ -6,9 +6,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/commands/bisect"
+	"github.com/capsize-raft/capsize/internal/results"
 )
 
 func TestEveryPlantedBugAppliesAndCompiles(t *testing.T) {
@@ -76,5 +79,22 @@ func TestABisectionIsRightOnlyWithTheGuiltyCommit(t *testing.T) {
 		if got := gradeOf(result, "guilty"); got != want {
 			t.Errorf("%+v is graded %q, want %q", result, got, want)
 		}
+	}
+}
+
+func TestTheLastRowComparesOnlyTheBugsThatEveryCheckerHasFound(t *testing.T) {
+	after := func(seconds time.Duration) *results.Exploration {
+		return &results.Exploration{Failures: []results.Failure{{After: seconds * time.Second}}}
+	}
+	times := make(findings)
+	times.add("both", 0, after(2))
+	times.add("both", 0, after(8))
+	times.add("both", 1, after(1))
+	times.add("one", 0, after(50))
+	times.add("one", 1, new(results.Exploration))
+	const want = "bug checker1 checker2 both 4.0 s (2 of 2) 1.0 s (1 of 2) one 50.0 s (1 of 2) not found " +
+		"found by all 4.0 s (1 of 2) 1.0 s (1 of 2)"
+	if got := words.OneLine(times.table(2, 2)); got != want {
+		t.Errorf("the table is %q, want %q", got, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v4"
@@ -24,6 +25,8 @@ type search struct {
 	seed             int
 	workingCopy, dir string
 	isReal           bool
+	// endsAtFinding is true if the search is interrupted at its first finding, so that it spends no time on explaining it.
+	endsAtFinding bool
 }
 
 // measure searches the working copy, and returns a result with the first failure that counts, if there is one. flags
@@ -87,7 +90,14 @@ func (s search) failsWithoutBug(ctx context.Context, name string, failure result
 // ask runs a command in the working copy of a search, and returns its result. The subdirectory name keeps all output.
 func ask[T any](ctx context.Context, s search, name string, args ...string) (*T, error) {
 	var progress bytes.Buffer
-	say := func(line string) { fmt.Fprintln(&progress, line) }
+	ctx, interrupt := context.WithCancel(ctx)
+	defer interrupt()
+	say := func(line string) {
+		fmt.Fprintln(&progress, line)
+		if s.endsAtFinding && strings.HasPrefix(line, "found after ") {
+			interrupt()
+		}
+	}
 	call := suite.Call{Checker: s.checker, Args: args, Dir: s.workingCopy, Grace: time.Minute, Say: say}
 	result, err := suite.Ask[T](ctx, call, nil)
 	dir := filepath.Join(s.dir, name)
