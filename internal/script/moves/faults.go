@@ -130,9 +130,22 @@ func (s *Faults) Restart(crash Kind, nodes ...string) { s.End(s.Inject(crash, no
 // Crash crashes a node in some way, unless another fault has made it exit already. Unlike [Faults.Inject], it therefore
 // lets the attempt continue if the fault does not take effect.
 func (s *Faults) Crash(crash Kind, node string) *Fault {
-	f := s.begin(crash, []string{node})
+	return s.awaitEnd(s.begin(crash, []string{node}))
+}
+
+// Stop is like [Faults.Crash] for an orderly stop. That may wait for something which the script holds back, so Stop
+// calls release when the node has exited, or after an election time at the latest.
+func (s *Faults) Stop(node string, release func()) *Fault {
+	f := s.begin(Stop, []string{node})
+	s.core.await(s.core.timeOf(1), f.isDecided)
+	release()
+	return s.awaitEnd(f)
+}
+
+// awaitEnd waits until a fault has ended the process of its node, or has found it gone.
+func (s *Faults) awaitEnd(f *Fault) *Fault {
 	s.core.await(s.core.faultLimit(), f.isDecided)
-	s.core.tell(crash.begins+", unless it has exited", node)
+	s.core.tell(f.kind.begins+", unless it has exited", f.nodes[0])
 	s.core.cluster.Callers.Close(f.nodes...)
 	return f
 }

@@ -55,6 +55,8 @@ const (
 	nodeRestart      = "node-restart"
 	leaderPower      = "leader-power"
 	nodePower        = "node-power"
+	leaderStop       = "leader-stop"
+	nodeStop         = "node-stop"
 	breakToNode      = "break-to-node"
 	breakToLeader    = "break-to-leader"
 	lateToNode       = "late-to-node"
@@ -90,6 +92,8 @@ var interruptions = []interruption{
 	crash(nodeRestart, "a restart of the node", moves.Kill, crashOfNode),
 	crash(leaderPower, "a power failure of the leader", moves.PowerLoss, crashOfLeader),
 	crash(nodePower, "a power failure of the node", moves.PowerLoss, crashOfNode),
+	crash(leaderStop, "an orderly stop of the leader", moves.Stop, crashOfLeader),
+	crash(nodeStop, "an orderly stop of the node", moves.Stop, crashOfNode),
 	{
 		name:   breakToNode,
 		what:   "a broken connection from the leader",
@@ -176,7 +180,12 @@ func runElections(sc *scene, voters []string) string {
 func crash(name, what string, fault moves.Kind, strikesLeader bool) interruption {
 	strike := func(sc *scene) {
 		node := sc.struck()
-		down := sc.Faults.Crash(fault, node)
+		var down *moves.Fault
+		if name == leaderStop || name == nodeStop {
+			down = sc.Faults.Stop(node, sc.releaseAll)
+		} else {
+			down = sc.Faults.Crash(fault, node)
+		}
 		sc.Confirm(sc.Faults.TookEffect(down))
 		sc.releaseAll()
 		if sc.oneIn(2) {

@@ -6,7 +6,8 @@ import (
 )
 
 // Most systems test each procedure alone, so many bugs need two at once. One of the two is always a change of the
-// members, because that changes what all others rest on. A restart is no overlap, since it is an interruption.
+// members or a transfer, because these change what all others rest on. A restart and an orderly stop are no overlaps,
+// since they are interruptions.
 
 // overlap is a second procedure, which a test has if it has the option.
 type overlap struct {
@@ -45,8 +46,8 @@ var (
 // any other procedure.
 var (
 	overlapsOfChange  = []overlap{withSnapshot, withTransfer, withSecondChange}
-	overlapsOfCatchUp = []overlap{withRemoval, withDemotion, withMissedDemotion}
-	overlapsOfOthers  = []overlap{withRemoval, withDemotion}
+	overlapsOfCatchUp = []overlap{withRemoval, withDemotion, withMissedDemotion, withTransfer}
+	overlapsOfOthers  = []overlap{withRemoval, withDemotion, withTransfer}
 )
 
 // chooseOverlap returns the first of the overlaps that the test has, or the zero overlap if it has none.

@@ -11,7 +11,7 @@ import (
 func TestTheTableHasEachCombinationOnce(t *testing.T) {
 	names := slices.Sorted(slices.Values(lists.Map(Table(), Cell.Name)))
 	// Saved runs refer to cells by name, so these numbers are fixed here in order to notice a cell that disappears.
-	const stageCount, interruptionCount = 35, 12
+	const stageCount, interruptionCount = 35, 14
 	const want = stageCount * interruptionCount
 	if got := len(names); got != want {
 		t.Errorf("the table has %d cells, want %d", got, want)
