@@ -73,6 +73,7 @@ var EtcdRaft = Library{
 		"demote-by-removal":    {"false", "true"},
 		"tight-limits":         {"false", "false", "true"},
 		"raft-node":            {"false", "true"},
+		"separate-syncs":       {"false", "false", "true"},
 		"repeat-reads":         {"false", "false", "true"},
 		"message-fault": messageFaults("MsgApp", "MsgAppResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgSnap",
 			"MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp", "MsgReadIndex", "MsgReadIndexResp", "MsgTimeoutNow"),

@@ -67,7 +67,7 @@ func (n *node) startWrite() {
 	w.state = n.state // even if it did not change, as in a synchronous write
 	w.last = n.trace.end()
 	n.writes.running, n.writes.next = &w, write{}
-	go func() { n.writes.done <- n.log.save(persistent(w.state, w.entries, w.snapshot)) }()
+	go func() { n.writes.done <- n.persist(w.state, w.entries, w.snapshot) }()
 }
 
 // finishWrite takes the result of the running write, and delivers its responses.

@@ -21,6 +21,7 @@ type habits struct {
 	raftNode        bool
 	repeatReads     bool
 	streams         bool
+	separateSyncs   bool
 	messageFault    store.MessageFault
 }
 
@@ -34,6 +35,7 @@ func (h *habits) flags() {
 	flag.BoolVar(&h.tightLimits, "tight-limits", false, "limit the entries in flight, uncommitted and being applied")
 	flag.BoolVar(&h.raftNode, "raft-node", false, "use raft.Node, and step messages between Ready and Advance")
 	flag.BoolVar(&h.repeatReads, "repeat-reads", false, "repeat the request of a slow read with the same context")
+	flag.BoolVar(&h.separateSyncs, "separate-syncs", false, "sync the entries of a Ready first, and then its hard state")
 	flag.BoolVar(&h.streams, "streams", false, "exchange messages over plain TCP connections instead of HTTP")
 }
 
@@ -47,6 +49,19 @@ func (h *habits) configure(settings *raft.Config) {
 		settings.MaxCommittedSizePerReady = 512
 		settings.MaxUncommittedEntriesSize = 2048
 	}
+}
+
+// persist makes a write of the library durable. The library's README allows a program to write the entries before the
+// hard state, so that a crash can leave them with an older term and an older commit index.
+func (n *node) persist(state hardState, entries []entry, s snapshot) error {
+	if n.habits.separateSyncs && len(entries) > 0 && raft.IsEmptySnap(s) {
+		var unchanged hardState
+		if err := n.log.save(persistent(unchanged, entries, s)); err != nil {
+			return err
+		}
+		entries = nil
+	}
+	return n.log.save(persistent(state, entries, s))
 }
 
 // backlog has the committed entries that wait while the state machine stalls. The library continues meanwhile only

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -128,6 +129,29 @@ func TestDamageBeforeTheLastRecordIsAnError(t *testing.T) {
 		}
 		if _, _, err := openLog(filepath.Dir(path)); err == nil || !strings.Contains(err.Error(), "damaged") {
 			t.Fatalf("a flipped bit at %d: %v", at, err)
+		}
+	}
+}
+
+func TestACrashCanSeparateTheEntriesFromTheirHardStateOnlyWithTheHabit(t *testing.T) {
+	for hasHabit, wantEntries := range map[bool]int{false: 0, true: 2} {
+		l, _, err := openLog(t.TempDir())
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := &node{log: l, habits: &habits{separateSyncs: hasHabit}}
+		write := appended(4, 1, 2)
+		if err := errors.Join(n.persist(stateOf(write), write.Entries, nil), l.file.Close()); err != nil {
+			t.Fatal(err)
+		}
+		data, err := os.ReadFile(l.path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		whole, _, _ := replay(data)
+		torn, _, _ := replay(data[:len(data)-1])
+		if len(whole.entries) != 2 || whole.state.GetTerm() != 4 || len(torn.entries) != wantEntries || torn.state.GetTerm() != 0 {
+			t.Errorf("with the habit: %t, the log has %+v, and %+v after a crash", hasHabit, whole, torn)
 		}
 	}
 }

@@ -228,7 +228,7 @@ func (n *node) handle(ctx context.Context, ready raft.Ready) (lost []message, er
 	if ready.MustSync || !raft.IsEmptySnap(ready.Snapshot) { // the commit index alone need not be durable
 		// The state is written even if it did not change: the commit index of a membership change must be durable before
 		// the next change is.
-		if err := n.log.save(persistent(n.state, ready.Entries, ready.Snapshot)); err != nil {
+		if err := n.persist(n.state, ready.Entries, ready.Snapshot); err != nil {
 			return nil, fmt.Errorf("write the log: %w", err)
 		}
 		n.trace.persisted(valuesOf(n.state), n.trace.end())
