@@ -65,6 +65,11 @@ func (k *tracker) explore(ctx context.Context, end, overtime time.Time) result {
 	left := time.Until(end)
 	rareTurn := end.Add(-max(left/2, min(2*usefulTraceTime, left*3/4)))
 	k.examine(ctx, end, false)
+	hasNewCommits := k.record.LastCommit != "" && k.record.LastCommit != k.record.Commit
+	if hasNewCommits && k.isActive() {
+		// The overtime of a short night would not suffice to bisect a failure that its search finds late.
+		end = end.Add(-min(max(0, usefulTraceTime-overtime.Sub(end)), max(0, time.Until(end)/2)))
+	}
 	var searches []*results.Exploration
 	for seed := k.test.Plan.Seed; ctx.Err() == nil && (searches == nil || time.Until(end) >= minExplore); seed++ {
 		until := end

@@ -284,6 +284,28 @@ func TestAShortNightBisectsFirstAndKeepsItsBudget(t *testing.T) {
 	}
 }
 
+func TestOnlyAShortNightWithNewCommitsKeepsTimeForABisection(t *testing.T) {
+	for name, c := range map[string]struct {
+		budget, wantSearch time.Duration
+		hasCommit          bool
+	}{
+		"a short night with a commit": {budget: 6 * time.Minute, hasCommit: true, wantSearch: 5 * time.Minute},
+		"a short night without one":   {budget: 6 * time.Minute, wantSearch: 6 * time.Minute},
+		"a long night with a commit":  {budget: time.Hour, hasCommit: true, wantSearch: time.Hour},
+	} {
+		withCleanNight(t, name, func(b *buggy) {
+			if c.hasCommit {
+				b.commit()
+			}
+			b.budget, b.orders = c.budget, nil
+			b.night("No failure.")
+			if got := b.orders[0].budget; got != c.wantSearch {
+				b.t.Errorf("the search has %s, want %s", got, c.wantSearch)
+			}
+		})
+	}
+}
+
 func TestAClusterThatNoLongerStartsIsAFailureOnlyIfTheEarlierCodeStarts(t *testing.T) {
 	for headline, isCommitted := range map[string]bool{"1 failure: 1 new.": true, "No test ran; 1 harness failure.": false} {
 		withCleanNight(t, headline, func(b *buggy) {
