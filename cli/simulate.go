@@ -41,7 +41,7 @@ nodes run in one process, much faster than in real time. Any other Linux program
 runs under a supervisor, one thread at a time.
 
 --system names your system file or a built-in system, which runs unchanged.
-Without --budget, the search first tries every rule of Raft, however long that
+Without --budget, the search tries every rule of Raft, however long that
 takes, or runs all of --seeds if you set that. Its page is
 <runs>/explore/<time>/index.html. See docs/virtual-time.md.
 

@@ -45,8 +45,10 @@ type choice struct {
 // tries is how often a single seed is tried if its runs differ, as they do without the hooks.
 const tries = 20
 
-// Next implements [sources.Source].
-func (s *seeds) Next() (*trial.Test, error) {
+// Offers implements [sources.Source].
+func (s *seeds) Offers() []sources.Offer { return sources.Only(s.next) }
+
+func (s *seeds) next() (*trial.Test, error) {
 	if s.left <= 0 {
 		return nil, nil
 	}

@@ -177,7 +177,7 @@ func testsOf(t *testing.T, r *runner, count int) (tests []trial.Test) {
 	of := &subject.Subject{Runner: r, Plan: r.usual, Set: r.usual.Given(), Described: r.described}
 	source := &seeds{subject: of, choice: r.choice, left: count}
 	for range count {
-		test, err := source.Next()
+		test, err := source.next()
 		if err != nil {
 			t.Fatal(err)
 		}

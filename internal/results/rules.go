@@ -35,6 +35,8 @@ type Rule struct {
 	BlockedBy string `json:"blockedBy,omitempty" mask:"-"`
 	// NotTried is true if the rule was not reached because the search ended before its script did.
 	NotTried bool `json:"notTried,omitempty"`
+	// IsSetAside is true if the rule would have held, but its valid run has set an observation aside.
+	IsSetAside bool `json:"-"`
 }
 
 // Observation is what a script has observed of the situation of its rule.

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/harness"
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -36,35 +36,34 @@ func TestOnlyASearchThatMayRunScriptsOutlastsItsBudgetForThem(t *testing.T) {
 	}
 }
 
-func TestASearchWithoutABudgetTriesAllRulesFirstAndLeavesTimeForOtherTests(t *testing.T) {
-	for perRule, wantLeft := range map[time.Duration]time.Duration{0: time.Minute, time.Minute: 30 * time.Second} {
+func TestOnlyASearchWithoutABudgetTriesAllRulesHoweverLongTheyTake(t *testing.T) {
+	for _, triesAllRules := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			tested := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true /* isDurable */)
+			tested := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
 			tested.Budget = time.Minute
 			var out strings.Builder
-			s := newSearchOf(Options{Parallel: 1, TriesAllRules: true, Out: &out}, tested)
+			s := newSearchOf(Options{Parallel: 1, TriesAllRules: triesAllRules, Out: &out}, tested)
+			tested.SetLimit(tested.Budget)
 			s.driver.rules.EndCalibration(true /* isListed */, true /* hasServed */)
 			var played []string
 			s.driver.runTest = func(_, _ context.Context, test trial.Test) (*trial.Outcome, error) {
 				played = append(played, test.Rule())
-				time.Sleep(perRule)
-				o := subjecttest.Ran(t, "")
+				time.Sleep(2 * time.Second)
+				o := subjecttest.Ran(t, "", checkers.Result{Verdict: checkers.Unknown})
 				o.Test, o.Interrupted = test, true
 				return o, nil
 			}
-			if err := s.runAllRules(t.Context(), t.Context()); err != nil {
+			budget, expire := context.WithTimeout(t.Context(), tested.Budget)
+			defer expire()
+			if err := s.runSources(t.Context(), budget); err != nil {
 				t.Fatal(err)
 			}
-			applicable := lists.Filter(rules.All, func(r rules.Rule) bool { return tested.WhyUntestable(r) == "" })
-			want := lists.Map(applicable, func(r rules.Rule) string { return r.Name })
-			if len(want) == 0 || !slices.Equal(slices.Sorted(slices.Values(played)), slices.Sorted(slices.Values(want))) {
-				t.Errorf("the tests were %q, want the rules %q", played, want)
+			isLeft := func(r rules.Rule) bool { return tested.WhyUntestable(r) == "" && !slices.Contains(played, r.Name) }
+			if slices.ContainsFunc(rules.All, isLeft) == triesAllRules || !slices.Contains(played, "") {
+				t.Errorf("the tests were %q, want a drawn one, and all rules: %t", played, triesAllRules)
 			}
-			if tested.Left() != wantLeft {
-				t.Errorf("after rules of %s, %s are left, want %s", perRule, tested.Left(), wantLeft)
-			}
-			if !strings.Contains(out.String(), "rules will take about") {
-				t.Errorf("the output has no estimate: %s", &out)
+			if strings.Contains(out.String(), "rules will take about") != triesAllRules {
+				t.Errorf("the output is %q, want an estimate in it: %t", &out, triesAllRules)
 			}
 		})
 	}

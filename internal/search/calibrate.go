@@ -16,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/followup"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -29,6 +30,8 @@ type calibrator struct {
 	ledger  *ledger
 	// run runs one test, and waits for it.
 	run func(context.Context, trial.Test) (*trial.Outcome, error)
+	// release is nil unless the system is built from a working copy.
+	release *followup.Release
 	// parallel is the number of tests that will share the throughput of the system.
 	parallel int
 }
@@ -57,6 +60,13 @@ func (c *calibrator) calibrate(ctx context.Context, onServing func(start time.Du
 	calm, err := c.runCalm(ctx)
 	if err != nil {
 		return err
+	}
+	// A wrong setup can also keep the nodes from electing a leader, but it would do that to the release too.
+	if calm.HasNoFirstLeader() && c.release != nil && c.release.Starts(ctx, calm.Test) {
+		trial.Discard(calm.Run.Dir)
+		if calm, err = c.run(ctx, c.subject.StartTest(calm.Plan)); err != nil {
+			return err
+		}
 	}
 	c.ledger.record(calm)
 	if isUntestable(calm) && ctx.Err() == nil {

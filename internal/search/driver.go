@@ -2,7 +2,6 @@ package search
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/search/sources"
@@ -13,105 +12,103 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// A driver starts the tests of the sources in the turns that [driver.phases] gives them.
+// A driver starts the tests that the scheduler chooses.
 //
 // Its methods take two contexts. budget ends when the time of the search is over, after which no test begins. ctx
 // outlasts it, and bounds the few tests that must finish even then. See [runner.runInFull].
 type driver struct {
-	subject *subject.Subject
-	ledger  *ledger
-	testers *testers
+	subject   *subject.Subject
+	ledger    *ledger
+	testers   *testers
+	scheduler *sources.Scheduler
 	// runTest runs a test in a goroutine of its own. It is [search.runTest], except in unit tests.
 	runTest func(ctx, budget context.Context, t trial.Test) (*trial.Outcome, error)
 	// startTests has the values for which a start test has begun.
 	startTests map[string]bool
 
-	// These sources are also used before or after the phases.
+	// These sources are also used before or after the others.
 	rules       *rulelist.Source
 	repetitions *sources.Repetitions
 	drawn       *drawn.Source
 	cells       *cells.Source
-
-	// isAdmitted is true if the testers have admitted a test that no source has started yet. The admission is kept
-	// for the next source, so that a source without a test does not cause a second wait.
-	isAdmitted bool
 }
 
-// run starts the tests of the phases in their order, waits for all tests, and lets each source report once. A test that
-// is still active when the budget ends is interrupted, unless it has stalled. An interrupted test is judged too.
-func (d *driver) run(ctx, budget context.Context, phases ...phase) error {
-	for _, p := range phases {
-		d.startRounds(ctx, budget, p)
+// allSources returns the sources of a calibrated search.
+func (d *driver) allSources() []sources.Source {
+	d.cells = cells.New(d.subject)
+	switch {
+	case d.subject.OnlyRules != nil:
+		return []sources.Source{d.rules}
+	case d.subject.Script != "":
+		return []sources.Source{d.repetitions.Named()}
 	}
-	err := d.testers.awaitAll()
-	reported := make(map[sources.Source]bool)
-	for _, p := range phases {
-		for _, t := range slices.Concat(p.main, p.extra) {
-			reporter, isReporter := t.source.(sources.Reporter)
-			if isReporter && !reported[t.source] {
-				reporter.Report(&d.ledger.result)
-				reported[t.source] = true
-			}
+	return []sources.Source{
+		d.rules, d.repetitions, d.cells, d.drawn, sources.NewExaminations(d.subject), sources.NewDiskErrors(d.subject),
+		sources.NewFailovers(d.subject), sources.NewLifecycles(d.subject),
+	}
+}
+
+// run starts tests until the budget ends, the user has had as many as they have asked for, or no source can make
+// another one. It does not wait for the last tests. One that is still active when the budget ends is interrupted,
+// unless it has stalled. An interrupted test is judged too.
+func (d *driver) run(ctx, budget context.Context, among ...sources.Source) {
+	isWanted := func(begun int) bool { return d.subject.Tests == 0 || begun < d.subject.Tests }
+	for begun := 0; isWanted(begun) && d.testers.await(budget); {
+		choice := d.chooseDueRule()
+		if choice == nil {
+			choice = d.choose(among...)
 		}
-	}
-	return err
-}
-
-// startRounds starts the tests of a phase, round by round, and does not wait for the last ones to end. It returns when
-// the budget ends, the phase does not continue, or no main source starts a test.
-func (d *driver) startRounds(ctx, budget context.Context, p phase) {
-	for round := 0; d.awaitAdmission(budget); round++ {
-		if !p.continues(round) {
+		switch {
+		case choice != nil:
+			begun++
+			d.startChosen(ctx, budget, choice)
+		case d.testers.running == 0:
 			return
-		}
-		hasStarted := false
-		for i := 0; i < len(p.main) && !hasStarted; i++ {
-			hasStarted = d.startIfDue(ctx, budget, &p.main[i], round)
-		}
-		if !hasStarted {
-			return
-		}
-		for i := range p.extra {
-			d.startIfDue(ctx, budget, &p.extra[i], round)
+		default:
+			// An outcome can give its source a further test.
+			d.testers.step(budget.Done())
 		}
 	}
 }
 
-// startIfDue starts the next test of a source if its turn is due, and reports whether it has started one.
-func (d *driver) startIfDue(ctx, budget context.Context, t *turn, round int) bool {
-	isDue := t.isDue(round, t.begun)
-	if !isDue || !d.awaitAdmission(budget) || !d.hasTimeFor(t.elections) {
-		return false
+// chooseDueRule returns the test of a rule if the waiting rules need about all that is left of the budget, so that a
+// search tries all rules if it can. If they need far more, the other sources keep their turns.
+func (d *driver) chooseDueRule() *sources.Choice {
+	// The bounds allow for the error of the estimate.
+	const leastShare, mostShare = 0.7, 1.5
+	atOnce := max(d.testers.least, d.testers.most)
+	share := d.scheduler.TimeFor(d.rules).Seconds() / float64(atOnce) / d.subject.Left().Seconds()
+	if d.subject.TriesAllRules || share < leastShare || share > mostShare {
+		return nil
 	}
-	next, err := t.source.Next()
+	return d.choose(d.rules)
+}
+
+// choose returns the best test that can end within the budget, or nil. An error of a source ends the search.
+func (d *driver) choose(among ...sources.Source) *sources.Choice {
+	left := d.subject.Left() - d.ledger.MeanOverhead()
+	choice, err := d.scheduler.Choose(among, func(offer sources.Offer) bool {
+		// In virtual time, election times are not real time. In real time the estimate of a long script is too rough to
+		// keep it out for most of the budget.
+		const maxElections = 24
+		duration := time.Duration(min(offer.Elections, maxElections) * float64(d.subject.System.Election))
+		return offer.IgnoresBudget || !d.subject.Timing.WallClock || duration <= left
+	})
 	if err != nil {
 		d.testers.fail(err)
 	}
-	if next == nil || err != nil {
-		return false
-	}
-	d.isAdmitted = false
-	t.begun++
-	d.startFrom(ctx, budget, t.source, *next)
-	return true
+	return choice
 }
 
-// awaitAdmission waits until a test may begin, and reports false if the budget ends first.
-func (d *driver) awaitAdmission(budget context.Context) bool {
-	if !d.isAdmitted {
-		d.isAdmitted = d.testers.await(budget)
+// finish waits for all tests, and lets the sources report.
+func (d *driver) finish(among ...sources.Source) error {
+	err := d.testers.awaitAll()
+	for _, source := range among {
+		if reporter, isReporter := source.(sources.Reporter); isReporter {
+			reporter.Report(&d.ledger.result)
+		}
 	}
-	return d.isAdmitted && budget.Err() == nil
-}
-
-// hasTimeFor reports whether a script that lasts the given number of election times can end within the budget.
-// In virtual time it always can, because election times are not real time there. A turn that states no duration
-// has 0 elections, and always has time.
-func (d *driver) hasTimeFor(elections int) bool {
-	if elections == 0 || !d.subject.Timing.WallClock {
-		return true
-	}
-	return d.subject.Left() >= d.ledger.MeanOverhead()+time.Duration(elections)*d.subject.System.Election
+	return err
 }
 
 // start begins a test, and passes its outcome to handle in the goroutine of the search.
@@ -124,13 +121,14 @@ func (d *driver) start(ctx, budget context.Context, t trial.Test, handle func(*t
 	})
 }
 
-// startFrom begins the test of a source, which decides what the ledger does with the outcome. The start test after a
+// startChosen begins the test of a source, which decides what the ledger does with the outcome. The start test after a
 // failed start ends only with ctx, because without it a bug would pass as an undecided test.
-func (d *driver) startFrom(ctx, budget context.Context, source sources.Source, t trial.Test) {
-	d.start(ctx, budget, t, func(o *trial.Outcome) {
-		observe := func() { d.ledger.use(o, source.Observe(o)) }
+func (d *driver) startChosen(ctx, budget context.Context, choice *sources.Choice) {
+	d.start(ctx, budget, *choice.Test, func(o *trial.Outcome) {
+		d.scheduler.Measure(choice, o)
+		observe := func() { d.ledger.use(o, choice.Source.Observe(o)) }
 		switch {
-		case !t.HasDrawnValues || o.Began() || o.Interrupted || o.Lost():
+		case !o.HasDrawnValues || o.Began() || o.Interrupted || o.Lost():
 			observe()
 		case len(d.subject.System.Settings) == 0 && len(d.subject.System.Sizes) == 0:
 			// The system promises no value, so the failed start cannot be a violation.

@@ -8,6 +8,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
+// For each budgetPerEarlyRule of the budget, one rule may begin during the calibration, when its duration is still
+// unknown.
+const budgetPerEarlyRule = 5 * time.Second
+
 // calibrateBesideRules calibrates the search. As soon as the system has served, it also starts the scripts that need no
 // measured time, while the machine has room. If the system turns out not to replace its leader, it cancels them, and
 // no further rule runs, unless the search must try all rules.
@@ -21,19 +25,19 @@ func (s *search) calibrateBesideRules(ctx context.Context) error {
 	run := func(ctx context.Context, t trial.Test) (outcome *trial.Outcome, err error) {
 		d.start(ctx, ctx, t, func(o *trial.Outcome) { outcome = o })
 		for outcome == nil && d.testers.err == nil {
-			if hasRoom := d.testers.step(nil); !hasRoom || rulesLeft == 0 || !d.rules.HasEarly() {
+			if hasRoom := d.testers.step(nil); !hasRoom || rulesLeft == 0 {
 				continue
 			}
-			rulesLeft--
-			if script := d.rules.TestOf(d.rules.Take()); script != nil {
-				d.start(scriptsCtx, scriptsCtx, *script, func(o *trial.Outcome) { handle(o) })
+			if choice := d.choose(d.rules); choice != nil {
+				rulesLeft--
+				d.start(scriptsCtx, scriptsCtx, *choice.Test, func(o *trial.Outcome) { handle(o) })
 			}
 		}
 		return outcome, d.testers.err
 	}
 
 	hasServed := false
-	c := calibrator{subject: s.subject, ledger: s.ledger, run: run, parallel: s.options.Parallel}
+	c := calibrator{subject: s.subject, ledger: s.ledger, run: run, release: s.release, parallel: s.options.Parallel}
 	err := c.calibrate(ctx, func(startTime time.Duration) {
 		hasServed = true
 		if s.followsLoad {
@@ -66,8 +70,7 @@ func (d *driver) judgeEarlyRule(ctx context.Context, o *trial.Outcome) {
 	}
 	trial.Discard(o.Run.Dir)
 	if again := d.rules.TestOf(o.Rule()); again != nil && ctx.Err() == nil {
-		// ctx already ends with the budget, so it serves as both contexts.
-		d.startFrom(ctx, ctx, d.rules, *again)
+		d.start(ctx, ctx, *again, func(o *trial.Outcome) { d.ledger.use(o, d.rules.Observe(o)) })
 	}
 }
 

@@ -96,9 +96,6 @@ func (l *ledger) MeanOverhead() time.Duration {
 	return l.overhead / time.Duration(max(1, l.tally.Tests()))
 }
 
-// meanTest returns how long a test has taken on average.
-func (l *ledger) meanTest() time.Duration { return l.realTime / time.Duration(max(1, l.tally.Tests())) }
-
 // Slowness implements [drawn.Progress].
 func (l *ledger) Slowness() float64 {
 	if l.testingTime == 0 {

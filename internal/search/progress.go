@@ -7,7 +7,9 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
+	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
+	"github.com/capsize-raft/capsize/internal/search/tally"
 )
 
 // When the output is a log, the interval between two lines of progress grows, so that they do not push the result off
@@ -86,10 +88,17 @@ func (l *ledger) progressLine() string {
 	elapsed := words.Seconds(time.Since(l.subject.Started))
 	line := elapsed + l.ofLimit() + "  "
 	if l.subject.Left() < 0 {
+		if l.subject.TriesAllRules {
+			return line + "trying the remaining rules"
+		}
 		return line + "waiting for the last tests"
 	}
 	if l.result.Calibration == nil && l.hasCalibration && !l.subject.HasStatedTimes() {
 		return line + "measuring the system"
+	}
+	variantsPass := !l.hasCalibration && len(l.result.Failures) == 0
+	if assurance := recurrence.Assurance(l.tally.Count(tally.Passed)); variantsPass && assurance != "" {
+		return line + words.Plural(l.tally.Tests(), "variant") + "; " + assurance
 	}
 	counts := []string{words.Plural(l.tally.Tests(), "test"), words.Plural(l.coverage.FaultCount(), "fault")}
 	if l.coverage.Elections > 0 { // Otherwise the system may just not report its leaders.

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -20,7 +19,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
-	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
@@ -86,25 +84,6 @@ func SelectRules(names []string) ([]rules.Rule, error) {
 	return lists.Filter(rules.All, func(rule rules.Rule) bool {
 		return len(names) == 0 || slices.Contains(names, rule.Name) || slices.Contains(names, rule.Topic)
 	}), nil
-}
-
-// runAllRules runs the rules of a calibrated search without other tests between them, and waits for them. If other
-// tests follow, it then gives those their time.
-func (s *search) runAllRules(ctx, budget context.Context) error {
-	if budget.Err() == nil {
-		s.estimateRules()
-	}
-	// An undecided rule waits again when its test ends, which can be after the phase has found no further rule.
-	for range rulelist.MaxAttempts {
-		if err := s.driver.run(ctx, budget, s.driver.rulesAlone()); err != nil {
-			return err
-		}
-	}
-	if s.subject.TriesAllRules {
-		// Drawn tests find bugs that no script does, so slow rules must not take all of their time.
-		s.subject.SetLimit(max(s.subject.Budget, time.Since(s.subject.Started)+s.subject.Budget/2))
-	}
-	return nil
 }
 
 // concludeRules adds the failures to the checklist. If the search is meant to run all its rules, it is unknown unless
@@ -173,7 +152,7 @@ func countRules(lines results.Checklist) rules.LineCount {
 func isOnlySetAside(line results.Rule) bool {
 	// Each line of the checklist was made from a rule, so the lookup cannot fail.
 	rule, _ := rules.Named(line.Name)
-	return line.Result == results.RuleNotApplicable && strings.HasPrefix(line.Why, aside.Prefix) && !rule.Reads
+	return line.IsSetAside && !rule.Reads
 }
 
 // summarizeRules adds the results of the rules to the headline. If the search has tested only rules, it also removes
@@ -205,6 +184,7 @@ func (s *search) estimateRules() {
 	if rounds == 0 || s.subject.Calibration == nil {
 		return
 	}
+	const ruleElections = 6
 	// The load of the machine and the cost of a start show in the tests of the calibration.
 	perRound := s.ledger.MeanOverhead() + ruleElections*s.subject.System.Election
 	if !s.subject.Timing.WallClock {
@@ -216,7 +196,7 @@ func (s *search) estimateRules() {
 	if s.followsLoad {
 		text += ", or less if the machine has room"
 	}
-	if estimate > s.subject.Left() {
+	if estimate > s.subject.Left() && !s.subject.TriesAllRules {
 		text += "; the budget may end before them"
 	}
 	s.ledger.console.Sayf("%s", text)

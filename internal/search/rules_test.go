@@ -130,10 +130,11 @@ func TestAChecklistWhoseRulesAreOnlySetAsidePassesAndSaysSo(t *testing.T) {
 			s.ledger.tally.Add(tally.Passed, 1)
 			s.ledger.tally.Heed(tally.Test{SetAside: []string{habit}})
 			s.ledger.result.Rules = results.Checklist{{
-				Name:   "log-is-repaired",
-				Result: results.RuleNotApplicable,
-				Why:    why,
-				Lack:   faultspec.SystemLacks,
+				Name:       "log-is-repaired",
+				Result:     results.RuleNotApplicable,
+				Why:        why,
+				Lack:       faultspec.SystemLacks,
+				IsSetAside: want == rundir.StatusValid,
 			}}
 			s.conclusion().concludeRules()
 			s.ledger.tally.Conclude(&s.ledger.result)

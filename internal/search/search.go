@@ -13,7 +13,7 @@
 // The goroutine that calls [Run] owns all state of the search, and receives the outcomes of the tests on a channel.
 // Package followup has the steps after the last test.
 //
-// The table in turns.go gives the sources their shares. A search knows its system only through a plan and a
+// One scheduler chooses among the offers of all sources. A search knows its system only through a plan and a
 // [trial.Runner], so the same one serves programs and the nodes of a Go test.
 package search
 
@@ -39,7 +39,6 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/changes"
 	"github.com/capsize-raft/capsize/internal/search/followup"
 	"github.com/capsize-raft/capsize/internal/search/sources"
-	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
 	"github.com/capsize-raft/capsize/internal/search/sources/rulelist"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -55,8 +54,8 @@ type Options struct {
 	// Budget is the time for the calibration and the tests. Building the system does not count.
 	Budget time.Duration
 	// TriesAllRules is true if Budget is only a default, which must not keep a rule from being tried. The search then
-	// begins like [Rules], and the other tests get the rest of Budget, but at least half of it. It has no effect if Tests
-	// or the keys that the user has fixed exclude scripts.
+	// plays the rules that are left after Budget. It has no effect if Tests or the keys that the user has fixed exclude
+	// scripts.
 	TriesAllRules bool
 	// Shrink is the further time for repeating, shrinking and varying failures. With 0 they are only reported.
 	Shrink time.Duration
@@ -218,33 +217,46 @@ func (s *search) runTests(ctx context.Context) error {
 	}
 	if only != nil {
 		defer time.AfterFunc(s.subject.Left(), expire).Stop()
-		return s.driver.run(searching, budget, phase{
-			continues: s.driver.isWanted, main: []turn{{source: only, isDue: always}},
-		})
+		s.driver.run(searching, budget, only)
+		return s.driver.finish(only)
 	}
 
-	if s.subject.HasStatedTimes() {
+	switch {
+	case s.subject.HasStatedTimes():
 		s.driver.rules.EndCalibration(s.subject.RunsAllRules(), true)
-	} else {
+	case s.subject.TriesAllRules:
+		err = s.calibrateBesideRules(searching)
+	default:
 		err = s.calibrateBesideRules(budget)
 	}
-	// The timer is set only now, because the first test of the calibration may outlast the budget.
-	timer := time.AfterFunc(s.subject.Left(), expire)
-	defer timer.Stop()
-	if err == nil && s.subject.RunsAllRules() {
-		err = s.runAllRules(ctx, budget)
-		if s.subject.OnlyRules != nil {
-			return err
-		}
-		timer.Reset(s.subject.Left())
-	}
 	if err != nil {
-		// Early rules may still run, so the driver below must wait for them before the error is returned.
+		// Early rules may still run, so the driver must wait for them before the error is returned.
 		s.driver.testers.fail(err)
 	}
-	s.driver.testSizes(searching)
-	s.driver.cells = cells.New(s.subject)
-	return s.driver.run(ctx, budget, s.driver.phases()...)
+	if s.subject.TriesAllRules {
+		// Drawn tests find bugs that no script does, so a slow calibration must not take all of their time.
+		s.subject.SetLimit(max(s.subject.Budget, time.Since(s.subject.Started)+s.subject.Budget/2))
+	}
+	// The timer is set only now, because the first test of the calibration may outlast the budget.
+	defer time.AfterFunc(s.subject.Left(), expire).Stop()
+	return s.runSources(searching, budget)
+}
+
+// runSources runs the tests of a calibrated search. If the search must try all rules, it plays those that are left
+// after the budget, and ends only with ctx.
+func (s *search) runSources(ctx, budget context.Context) error {
+	if s.subject.OnlyRules == nil {
+		s.driver.testSizes(ctx)
+	} else if budget.Err() == nil {
+		s.estimateRules()
+	}
+	all := s.driver.allSources()
+	s.driver.run(ctx, budget, all...)
+	if s.subject.TriesAllRules && ctx.Err() == nil {
+		s.estimateRules()
+		s.driver.run(ctx, ctx, s.driver.rules)
+	}
+	return s.driver.finish(all...)
 }
 
 // onlySource returns the source that replaces the calibration and all others, or nil if the options name none.
@@ -346,6 +358,7 @@ func newSearchOf(o Options, subj *subject.Subject) *search {
 	s.driver = &driver{
 		subject:     subj,
 		ledger:      s.ledger,
+		scheduler:   sources.NewScheduler(subj.Rotation),
 		testers:     newTesters(s.options.Parallel),
 		runTest:     s.runner.runInFull,
 		startTests:  make(map[string]bool),

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/plans"
-	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
@@ -92,9 +91,6 @@ func (d *driver) firstThatStarts(ctx context.Context, candidates []*plans.Plan, 
 	answer(nil)
 }
 
-// startPatience multiplies the time that a cluster has to start, because a failed start test accuses the system.
-const startPatience = 2
-
 // testStart starts a cluster without faults, and records a failure if it does not start. In real time it gets a
 // second attempt. The same values are tested only once.
 func (d *driver) testStart(ctx context.Context, plan plans.Plan) {
@@ -102,11 +98,7 @@ func (d *driver) testStart(ctx context.Context, plan plans.Plan) {
 		return
 	}
 	d.startTests[trial.ValuesOf(&plan)] = true
-	t := trial.Test{Plan: plan, Role: trial.StartTest}
-	if !d.subject.Set[plankey.ReadyLimit] {
-		t.Plan.ReadyLimit *= startPatience
-	}
-	d.start(ctx, ctx, t, func(o *trial.Outcome) {
+	d.start(ctx, ctx, d.subject.StartTest(plan), func(o *trial.Outcome) {
 		if o.CountedViolation() != nil || o.HarnessFailed() {
 			d.ledger.record(o)
 		} else {

@@ -3,6 +3,8 @@ package recurrence
 import (
 	"math"
 
+	"fmt"
+
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
@@ -79,6 +81,18 @@ func (c Counts) PassesNeeded() (passes int) {
 		chance *= float64(c.Passed+passes+1) / float64(c.Decided()+passes+2)
 	}
 	return max(MinPasses, passes)
+}
+
+// Assurance says what a number of variants without a failure show so far. It returns "" if they are too few to show
+// anything.
+func Assurance(passed int) string {
+	const doubt = 0.05
+	// A bug that fails one variant in n passes them all with the probability (1-1/n)^passed.
+	rarest := int(1 / (1 - math.Pow(doubt, 1/float64(passed))))
+	if passed == 0 || rarest < 2 {
+		return ""
+	}
+	return fmt.Sprintf("a bug that fails one variant in %d would have shown with a probability of 95 %%", rarest)
 }
 
 // Repetitions returns how often shrinking repeats a smaller case, so that it notices with some confidence if that fails

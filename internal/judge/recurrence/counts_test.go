@@ -3,6 +3,7 @@ package recurrence
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 )
 
@@ -80,5 +81,13 @@ func TestAFewFailuresSufficeAtTheEndOnlyIfTheReleaseNeverFailed(t *testing.T) {
 				t.Errorf("IsOnlyInCopy() = %t, want %t", got, want)
 			}
 		})
+	}
+}
+
+func TestTheAssuranceFollowsTheRuleOfThree(t *testing.T) {
+	for passed, want := range map[int]string{0: "", 4: "", 15: "one variant in 5 ", 300: "one variant in 100 "} {
+		if got := Assurance(passed); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("after %d variants the assurance is %q, want %q in it", passed, got, want)
+		}
 	}
 }

@@ -72,8 +72,8 @@ type Rule struct {
 	Timed bool
 	// Early is true if the script waits only for events, so it needs no measured election.
 	Early bool
-	// Urgent is true if no other script, and hardly any drawn test, reaches a situation of this one. A search then plays
-	// it soon after its calibration, so that even a short one has that situation.
+	// Urgent is true if no other script, and hardly any drawn test, reaches a situation of this one. A search then
+	// prefers it, so that even a short one has that situation.
 	Urgent bool
 	// Batches is true if the situation is likelier when a message has few entries. A search then lowers the size
 	// of batches.

@@ -14,6 +14,7 @@ const (
 	backlogStream      = 0x6261636b6c6f67
 	delaysStream       = 0x64656c617973
 	deletesStream      = 0x64656c657465
+	denseStream        = 0x64656e7365
 	emergencyStream    = 0x656d657267656e
 	endingStream       = 0x656e64
 	extraClientsStream = 0x6578747261

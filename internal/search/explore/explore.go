@@ -87,6 +87,8 @@ type System struct {
 	// Covered says how often each fault has taken effect in the search, so that rare ones are preferred. If it is nil, no
 	// fault is preferred.
 	Covered map[string]int
+	// Focus is the kind of test that [DrawDense] draws.
+	Focus Focus
 	// WantsAbsences asks for a test in which an absent node misses deletes, and needs a snapshot. Such a test needs
 	// AwaitsRecovery and three nodes.
 	WantsAbsences bool

@@ -44,6 +44,8 @@ type faults struct {
 	templates []template
 	// emergencies has the restores and rebuilds. They are not among templates, because their steps run alone.
 	emergencies []template
+	// isDense is true if the steps of the lanes are short, and follow each other quickly.
+	isDense bool
 	// corrupts is true if templates has only corruptions.
 	corrupts bool
 	// groups has the faults of the present phase, or of all rounds.

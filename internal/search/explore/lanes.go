@@ -45,6 +45,10 @@ func (f *faults) lane(number int, main group, events []Event) (steps []schedule.
 	// begins, before the cluster has replaced its leader, and in other lanes only afterwards.
 	usualDuration := f.duration(f.election/4, 4*f.election)
 	usualGap := f.duration(f.election/16, 2*f.election)
+	if f.isDense {
+		usualDuration = f.duration(f.election/8, 3*f.election/2)
+		usualGap = f.duration(f.election/4, f.election)
+	}
 
 	// A longer delay would let the cluster finish what the event has begun.
 	maxDelayAfterEvent := f.election / 2
@@ -88,7 +92,7 @@ func (f *faults) laneTemplates(main group, when *schedule.Trigger) (templates []
 // durationNear usually draws a duration between half and twice the usual one. Sometimes it ignores the usual one, and
 // draws from a much wider range.
 func (f *faults) durationNear(usual time.Duration) time.Duration {
-	if f.chance(unusualTimeOdds) {
+	if f.chance(unusualTimeOdds) && !f.isDense {
 		return f.duration(time.Millisecond, min(maxUnusualElections*f.election, f.timeLimit/2))
 	}
 	return f.duration(usual/2, 2*usual)

@@ -176,3 +176,14 @@ var (
 	// confirm a suspicion.
 	delaysOdds = odds{1, 4}
 )
+
+// These weights decide the dense tests.
+var (
+	lowSettingInDenseOdds = odds{3, 4}
+	// Four voters tolerate one fault after a removal, and five allow a second change meanwhile.
+	nodesOfDenseChanges = []int{4, 4, 5}
+	// With fewer requests, some tests would have no write between two faults.
+	denseOperationsPerElection = []int{10, 20}
+	// With few keys, reads soon meet a stale value. With many, a lost write is still the last one of its key at the end.
+	keysOfDense = []int{3, 24}
+)

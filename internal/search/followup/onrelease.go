@@ -296,3 +296,15 @@ func (o *origin) describeSameTest() string {
 	}
 	return "passes the same test"
 }
+
+// Starts reports whether the release starts in a test in which the working copy has elected no leader. It reports false
+// if the release cannot be built or run.
+func (r *Release) Starts(ctx context.Context, t trial.Test) bool {
+	version, err := r.build(ctx)
+	if err != nil {
+		return false
+	}
+	t.Plan.SystemVersion = version
+	o, err := t.RunAndDiscard(ctx, r.Runner)
+	return err == nil && o.Began()
+}

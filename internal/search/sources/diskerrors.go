@@ -7,10 +7,8 @@ package sources
 // vote. A pass goes through a series once.
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -30,8 +28,8 @@ type DiskErrors struct {
 const (
 	// A pass ends after maxSeriesMisses tests in a row that miss the procedure, because the system may not have it.
 	maxSeriesMisses = 2
-	// A series of fsyncs gets fsyncWeight tests for each test of another one, because each step of a procedure ends with
-	// an fsync, while its writes mostly share their error handling.
+	// A series of fsyncs is worth fsyncWeight other ones, because each step of a procedure ends with an fsync, while its
+	// writes mostly share their error handling.
 	fsyncWeight = 3
 )
 
@@ -60,26 +58,30 @@ func NewDiskErrors(of *subject.Subject) *DiskErrors {
 	return s
 }
 
-// NextPass returns the pass, from 1, to which the next test belongs. It returns 0 if no series waits for a test.
-func (s *DiskErrors) NextPass() int {
-	series := s.nextSeries()
-	if series == nil {
-		return 0
+// Offers returns the next test of each series. A series has one test at a time, because the outcome decides which
+// operation fails next.
+func (s *DiskErrors) Offers() (offers []Offer) {
+	for _, series := range s.series {
+		if series.isRunning {
+			continue
+		}
+		worth := float64(OrdinaryWorth)
+		if series.Operation == faultspec.OnFsync {
+			worth *= fsyncWeight
+		}
+		offer := OfScript(series.Scripts[series.next], worth, func() (*trial.Test, error) { return s.testOf(series) })
+		offer.Shared = append(offer.Shared, series.Procedure)
+		offers = append(offers, offer)
 	}
-	return series.passes + 1
+	return offers
 }
 
-// Next returns the next test of the series that has come least far. It returns nil if no series waits for a test, or if
-// the system does not support that test.
-func (s *DiskErrors) Next() (*trial.Test, error) {
-	series := s.nextSeries()
-	if series == nil {
-		return nil, nil
-	}
+// testOf returns the next test of a series, or nil if the system does not support it.
+func (s *DiskErrors) testOf(series *diskSeries) (*trial.Test, error) {
 	rule := series.Scripts[series.next]
 	// ScriptTest makes snapshots frequent if the rule says that it needs them.
 	rule.Snapshots = series.HasSnapshots
-	seed := s.subject.NextScriptSeed()
+	seed := s.subject.NextScriptSeed(rule.Name)
 	t, support := s.subject.ScriptTest(rule, seed)
 	if !support.Works {
 		return nil, nil
@@ -107,7 +109,7 @@ func (s *DiskErrors) Observe(o *trial.Outcome) Use {
 	}
 	series.advance(reach)
 	if !o.Interrupted {
-		s.subject.Rotation.MarkTried(series.name())
+		s.subject.Rotation.MarkTried(script.Name)
 		s.subject.Rotation.SetPosition(series.name(), series.next)
 	}
 	return CountIfTested(o)
@@ -115,31 +117,6 @@ func (s *DiskErrors) Observe(o *trial.Outcome) Use {
 
 // Report adds the table of the series, in which an untried one has no test.
 func (s *DiskErrors) Report(result *results.Exploration) { result.DiskErrors = s.table }
-
-// nextSeries returns the series that has come least far, or nil. A series has one test at a time, because the outcome
-// decides which operation fails next.
-func (s *DiskErrors) nextSeries() *diskSeries {
-	waiting := lists.Filter(s.series, func(d *diskSeries) bool { return !d.isRunning })
-	if len(waiting) == 0 {
-		return nil
-	}
-	return slices.MinFunc(waiting, func(a, b *diskSeries) int {
-		return cmp.Or(
-			cmp.Compare(a.passes, b.passes),
-			cmp.Compare(s.lastTried(a), s.lastTried(b)),
-			cmp.Compare(a.cost(), b.cost()),
-		)
-	})
-}
-
-// lastTried returns the number of the last search that has tested a series. It is 0 for all of them unless this search
-// continues earlier ones.
-func (s *DiskErrors) lastTried(series *diskSeries) int {
-	if !s.subject.Rotation.Continues() {
-		return 0
-	}
-	return s.subject.Rotation.LastTried(series.name())
-}
 
 // A diskSeries lets one operation of a procedure fail after the other, each in a test of its own. A pass ends when the
 // procedure completes without the error, and the next pass has other habits.
@@ -158,15 +135,6 @@ type diskSeries struct {
 
 // name identifies the series in a [reports.Rotation].
 func (d *diskSeries) name() string { return "disk-errors." + d.line.Row() }
-
-// cost says how far the series has come in its pass. Within a pass, the series with the lowest cost gets the next test.
-// A test of any operation other than an fsync counts fsyncWeight times, so those series advance more slowly.
-func (d *diskSeries) cost() int {
-	if d.Operation == faultspec.OnFsync {
-		return d.next + 1
-	}
-	return (d.next + 1) * fsyncWeight
-}
 
 // advance moves on to the next script if the last test has reached the procedure, and otherwise stays at the same one.
 // It starts a new pass if the error was not observed, after maxSeriesMisses misses, and after the last script.

@@ -18,11 +18,12 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 	// The simulated procedures have two fsyncs and one write, and create no file. The system takes no snapshots.
 	operations := map[string]int{"fsync": 2, "write": 1}
 	played := make(map[string][]string)
-	for s.NextPass() == 1 {
-		series := s.nextSeries()
-		next, err := s.Next()
+	isInFirstPass := func(d *diskSeries) bool { return d.passes == 0 }
+	for slices.ContainsFunc(s.series, isInFirstPass) {
+		series := s.series[slices.IndexFunc(s.series, isInFirstPass)]
+		next, err := s.testOf(series)
 		if next == nil || err != nil {
-			t.Fatalf("Next() = %v, %v, want a test of %s", next, err, series.Procedure)
+			t.Fatalf("got %v, %v, want a test of %s", next, err, series.Procedure)
 		}
 		// The last part of the name of a script is the operation that fails, such as fsync-2.
 		name := next.Rule()
@@ -37,8 +38,8 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 		}
 	}
 	for procedure, want := range map[string]string{
-		// Each series ends with the first operation that does not exist. The fsyncs come first because of fsyncWeight.
-		"vote": "fsync-1 fsync-2 fsync-3 write-1 create-1 write-2",
+		// Each series ends with the first operation that does not exist.
+		"vote": "fsync-1 fsync-2 fsync-3 write-1 write-2 create-1",
 		// Each series ends after its first script has missed the procedure maxSeriesMisses times.
 		"take-snapshot": "fsync-1 fsync-1 write-1 write-1 create-1 create-1",
 	} {
@@ -51,12 +52,9 @@ func TestEachOperationOfAProcedureFailsInTurnUntilTheProcedureCompletes(t *testi
 func TestASeriesWaitsForTheOutcomeOfItsTest(t *testing.T) {
 	s := NewDiskErrors(subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */))
 	var running []*trial.Test
-	for s.NextPass() > 0 {
-		next, err := s.Next()
-		if next == nil || err != nil {
-			t.Fatalf("Next() = %v, %v while a series waits, want a test", next, err)
-		}
-		running = append(running, next)
+	next := nextOf(t, nil, s)
+	for test := next(); test != nil; test = next() {
+		running = append(running, test)
 	}
 	if len(running) != len(s.series) {
 		t.Fatalf("%d tests have begun, want one for each of %d series", len(running), len(s.series))
@@ -80,8 +78,8 @@ func TestNoDiskFailsInASystemThatKeepsNoData(t *testing.T) {
 	s := NewDiskErrors(subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), false /* isDurable */))
 	var result results.Exploration
 	s.Report(&result)
-	if got := s.NextPass(); got != 0 {
-		t.Errorf("NextPass() = %d, want 0", got)
+	if got := s.Offers(); len(got) != 0 {
+		t.Errorf("the offers are %v, want none", got)
 	}
 	if why := result.DiskErrors[0].Why; !strings.Contains(why, "data") {
 		t.Errorf("the first series is left out because %q, want a reason that names `data`", why)
@@ -95,7 +93,7 @@ func TestASeriesOfShortSearchesContinuesWithTheDiskErrorThatHasWaitedLongest(t *
 	for range len(NewDiskErrors(subj).series) + 1 {
 		subj.Rotation = subj.Rotation.Next()
 		s := NewDiskErrors(subj)
-		next, _ := s.Next()
+		next := nextOf(t, subj.Rotation, s)()
 		if slices.Contains(tried, next.Rule()) {
 			t.Fatalf("%s is repeated after only %q", next.Rule(), tried)
 		}
@@ -105,7 +103,7 @@ func TestASeriesOfShortSearchesContinuesWithTheDiskErrorThatHasWaitedLongest(t *
 		o.Test = *next
 		s.Observe(o)
 	}
-	if last := tried[len(tried)-1]; !strings.HasSuffix(last, "-2") {
-		t.Errorf("after the first operation of each series comes %s, want a second one", last)
+	if !slices.ContainsFunc(tried, func(name string) bool { return strings.HasSuffix(name, "-2") }) {
+		t.Errorf("no series has continued with its second operation: %q", tried)
 	}
 }

@@ -4,7 +4,6 @@ package sources
 // write or a restart can repair it.
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/capsize-raft/capsize/internal/results"
@@ -13,7 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// urgent names the scripts that even a short search plays, in their order. They have each kind of procedure once, and a
+// urgent names the scripts that even a short search plays. They have each kind of procedure once, and a
 // full disk at each kind of write.
 var urgent = []string{
 	"examine.install-snapshot",
@@ -32,35 +31,27 @@ var urgent = []string{
 	"examine.restore",
 }
 
-// Examinations plays the examinations in turn.
+// Examinations offers each examination.
 type Examinations struct {
 	subject *subject.Subject
 	// table has a line for each of [rules.Examinations], or none in a search without scripts.
 	table results.Stages
-	// scripts has the examinations that this shard can play, in their order.
-	scripts []script
-	// begun counts the tests that Next has returned.
-	begun int
+	// byName has the examinations that this shard can play, and offers has one offer for each.
+	byName map[string]*script
+	offers []Offer
 }
 
 // A script is an examination with its line in the table.
 type script struct {
 	rules.Rule
 	line *results.Interruption
+	// begun counts its tests.
+	begun int
 }
 
-// rank returns the position of the script among the urgent ones, which all others follow.
-func (s script) rank() int {
-	if at := slices.Index(urgent, s.Name); at >= 0 {
-		return at
-	}
-	return len(urgent)
-}
-
-// NewExaminations returns the source of a calibrated search. A shard has only some of the scripts. In a series of
-// searches, those that have waited longest come first.
+// NewExaminations returns the source of a calibrated search. A shard has only some of the scripts.
 func NewExaminations(of *subject.Subject) *Examinations {
-	s := &Examinations{subject: of}
+	s := &Examinations{subject: of, byName: make(map[string]*script)}
 	if of.OnlyRules != nil || !of.HasScripts() {
 		return s
 	}
@@ -70,34 +61,34 @@ func NewExaminations(of *subject.Subject) *Examinations {
 		line := &s.table[i]
 		*line = results.Interruption{Procedure: e.Procedure, Stage: "examined", By: e.Fault, Why: of.WhyUntestable(e.Rule)}
 		// The shards are numbered from 1, and take the scripts in turn.
-		if line.Why == "" && i%of.Shards == of.Shard-1 {
-			s.scripts = append(s.scripts, script{Rule: e.Rule, line: line})
+		if line.Why != "" || i%of.Shards != of.Shard-1 {
+			continue
 		}
+		played := &script{Rule: e.Rule, line: line}
+		s.byName[e.Rule.Name] = played
+		worth := float64(OrdinaryWorth)
+		if slices.Contains(urgent, e.Rule.Name) {
+			worth = LikelyWorth
+		}
+		offer := OfScript(e.Rule, worth, func() (*trial.Test, error) { return s.testOf(played) })
+		offer.Shared = append(offer.Shared, e.Procedure, "examined")
+		s.offers = append(s.offers, offer)
 	}
-	slices.SortStableFunc(s.scripts, func(a, b script) int {
-		return cmp.Or(of.Rotation.LastTried(a.Name)-of.Rotation.LastTried(b.Name), a.rank()-b.rank())
-	})
 	return s
 }
 
-// IsUrgent reports whether the next script is one that even a short search is to play, and has had no test yet.
-func (s *Examinations) IsUrgent() bool {
-	return s.begun < len(s.scripts) && s.scripts[s.begun].rank() < len(urgent)
-}
+// Offers implements [Source].
+func (s *Examinations) Offers() []Offer { return s.offers }
 
-// Next returns the test of the next script. After the first pass through the scripts it draws habits, and in every
-// second pass it elects the node by cuts even if the system can transfer its leadership.
-func (s *Examinations) Next() (*trial.Test, error) {
-	if len(s.scripts) == 0 {
-		return nil, nil
-	}
-	pass := s.begun / len(s.scripts)
-	rule := s.scripts[s.begun%len(s.scripts)].Rule
-	s.begun++
+// testOf returns the next test of a script. After the first one it draws habits, and in every second one it elects the
+// node by cuts even if the system can transfer its leadership.
+func (s *Examinations) testOf(played *script) (*trial.Test, error) {
+	pass, rule := played.begun, played.Rule
+	played.begun++
 	if pass%2 == 1 {
 		rule.Optional = nil
 	}
-	seed := s.subject.NextScriptSeed()
+	seed := s.subject.NextScriptSeed(rule.Name)
 	t, support := s.subject.ScriptTest(rule, seed)
 	if !support.Works {
 		return nil, nil
@@ -110,8 +101,7 @@ func (s *Examinations) Next() (*trial.Test, error) {
 
 // Observe counts a test in the line of its script.
 func (s *Examinations) Observe(o *trial.Outcome) Use {
-	// This source has made the test, so the index is never negative.
-	played := s.scripts[slices.IndexFunc(s.scripts, func(one script) bool { return one.Name == o.Rule() })]
+	played := s.byName[o.Rule()]
 	played.line.Add(InterruptionOf(played.Rule, o))
 	if !o.Interrupted {
 		s.subject.Rotation.MarkTried(played.Name)

@@ -5,40 +5,26 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 )
 
-func TestTheUrgentScriptsComeFirstAndAPassHasEveryScriptOnce(t *testing.T) {
-	s := NewExaminations(subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */))
-	var played []string
-	for range s.scripts {
-		isUrgent := s.IsUrgent()
-		next, err := s.Next()
-		if next == nil || err != nil {
-			t.Fatalf("Next() = %v, %v after %q, want a test", next, err, played)
-		}
-		if isUrgent != slices.Contains(urgent, next.Rule()) || slices.Contains(played, next.Rule()) {
-			t.Errorf("%s follows %q, and is urgent: %t", next.Rule(), played, isUrgent)
-		}
-		played = append(played, next.Rule())
-	}
-	if len(played) != len(rules.Examinations()) || !slices.Equal(played[:len(urgent)], urgent) {
-		t.Errorf("the first pass has %q, want all scripts, beginning with %q", played, urgent)
-	}
-	if s.IsUrgent() {
-		t.Error("a script is urgent in the second pass")
+func TestEachExaminationIsOfferedAndTheUrgentOnesAreWorthMore(t *testing.T) {
+	offers := NewExaminations(subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)).Offers()
+	worthMore := lists.Filter(offers, func(o Offer) bool { return o.Worth >= LikelyWorth })
+	if len(offers) != len(rules.Examinations()) || len(worthMore) != len(urgent) {
+		t.Errorf("%d of %d offers are urgent, want %d of %d", len(worthMore), len(offers), len(urgent), len(rules.Examinations()))
 	}
 }
 
-func TestOnlyEverySecondPassUsesTransfers(t *testing.T) {
+func TestOnlyEverySecondTestOfAnExaminationUsesTransfers(t *testing.T) {
 	s := NewExaminations(subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */))
 	for pass, want := range []bool{true, false, true} {
-		s.begun = pass * len(s.scripts)
-		if next, _ := s.Next(); slices.Contains(next.Faults.Script.May, "transfers") != want {
-			t.Errorf("pass %d has the options %q, want transfers: %t", pass, next.Faults.Script.May, want)
+		if next, _ := s.testOf(s.byName[urgent[0]]); slices.Contains(next.Faults.Script.May, "transfers") != want {
+			t.Errorf("test %d has the options %q, want transfers: %t", pass, next.Faults.Script.May, want)
 		}
 	}
 }
@@ -56,13 +42,15 @@ func TestASystemThatKeepsNoDataGetsNoDiskErrorAndNoRestart(t *testing.T) {
 func TestASeriesOfShortSearchesContinuesWithTheScriptThatHasWaitedLongest(t *testing.T) {
 	subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
 	subj.Rotation = new(results.Rotation)
-	for _, want := range urgent[:2] {
+	var tried []string
+	for range 4 {
 		subj.Rotation = subj.Rotation.Next()
 		s := NewExaminations(subj)
-		next, _ := s.Next()
-		if next.Rule() != want {
-			t.Errorf("search %d begins with %s, want %s", subj.Rotation.Searches, next.Rule(), want)
+		next := nextOf(t, subj.Rotation, s)()
+		if slices.Contains(tried, next.Rule()) {
+			t.Fatalf("%s is repeated after only %q", next.Rule(), tried)
 		}
+		tried = append(tried, next.Rule())
 		o := subjecttest.Ran(t, "")
 		o.Test = *next
 		s.Observe(o)

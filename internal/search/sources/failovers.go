@@ -4,6 +4,7 @@ package sources
 // timeouts are not random enough may lose only one such election in twenty, and other tests have too few of them.
 
 import (
+	"math"
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
@@ -12,17 +13,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-const (
-	// wantedElections find a bug of one election in twenty in 999 of 1,000 searches.
-	wantedElections = 136
-	// Until it has had those, the source may use one part in earlyShare of the budget. It runs one test at a time, so
-	// that is a smaller part of a search with concurrent tests.
-	earlyShare = 3
-	// Afterwards it may use one part in lateShare of the time that has passed.
-	lateShare = 30
-	// firstTestInTests estimates the duration of the first test, in usual tests. It starts many more processes.
-	firstTestInTests = 2
-)
+// wantedElections find a bug of one election in twenty in 999 of 1,000 searches.
+const wantedElections = 136
 
 // The links have a delay, because the varying times of fsyncs would otherwise soon move equal timers far enough apart
 // to end the election. But it must be a small part of the range of the timeouts, which is unknown. So it is short until
@@ -37,38 +29,41 @@ const (
 	shortTests = 2
 )
 
-// Failovers proposes one test at a time, while its share of the time allows.
+// Failovers offers one test at a time, because the outcome decides the delay of the next one.
 type Failovers struct {
 	subject *subject.Subject
-	// usualTest returns how long a test of the search takes.
-	usualTest func() time.Duration
-	// running is the number of cycles in the test that runs, or 0 if none does.
-	running int
-	// cycles counts the cycles of the tests that have ended, and spent is the time that those have taken.
-	cycles int
-	spent  time.Duration
+	// isRunning is true from the start of a test until its outcome is observed, and tests counts those outcomes.
+	isRunning bool
+	tests     int
 	// elections counts the leaders that the statuses of those tests have shown, and prompt those of the very next term.
 	elections, prompt int
 }
 
-// NewFailovers returns the source of a calibrated search. usualTest returns how long its tests take.
-func NewFailovers(s *subject.Subject, usualTest func() time.Duration) *Failovers {
-	return &Failovers{subject: s, usualTest: usualTest}
-}
+// NewFailovers returns the source of a calibrated search.
+func NewFailovers(s *subject.Subject) *Failovers { return &Failovers{subject: s} }
 
-// Next returns the longest test that fits into the share of the source, if the system supports it.
-func (s *Failovers) Next() (*trial.Test, error) {
-	if s.running > 0 || s.subject.OnlyRules != nil || !s.subject.HasScripts() || s.subject.System.ServeWithin == 0 {
-		return nil, nil
+// Offers returns a test with few elections at first, and later one with many.
+func (s *Failovers) Offers() []Offer {
+	if s.isRunning || s.subject.OnlyRules != nil || !s.subject.HasScripts() || s.subject.System.ServeWithin == 0 {
+		return nil
 	}
 	rule, cycles := rules.FewFailovers, 1
-	if s.cycles >= shortTests && s.fits(rules.CyclesOfManyFailovers) {
+	if s.tests >= shortTests {
 		rule, cycles = rules.ManyFailovers, rules.CyclesOfManyFailovers
 	}
-	if !s.fits(cycles) || !s.subject.SupportOfRule(rule).Works {
-		return nil, nil
-	}
-	t, support := s.subject.ScriptTest(rule, s.subject.NextScriptSeed())
+	elections := float64(cycles * rules.FailoversPerCycle)
+	return []Offer{{
+		Situation: rule.Name,
+		Worth:     2 * LikelyWorth * math.Sqrt(float64(cycles)),
+		Variety:   wantedElections / float64(rules.CyclesOfManyFailovers*rules.FailoversPerCycle),
+		Elections: startElections + elections,
+		Make:      func() (*trial.Test, error) { return s.testOf(rule, cycles) },
+	}}
+}
+
+// testOf returns the test of a script with a number of cycles, if the system supports it.
+func (s *Failovers) testOf(rule rules.Rule, cycles int) (*trial.Test, error) {
+	t, support := s.subject.ScriptTest(rule, s.subject.NextScriptSeed(rule.Name))
 	if !support.Works {
 		return nil, nil
 	}
@@ -77,7 +72,7 @@ func (s *Failovers) Next() (*trial.Test, error) {
 	if !s.subject.Set[plankey.LinkDelay] {
 		t.Plan.LinkDelay = s.linkDelay(t.Faults.Script.Election)
 	}
-	s.running = cycles
+	s.isRunning = true
 	return &t, nil
 }
 
@@ -90,24 +85,10 @@ func (s *Failovers) linkDelay(election time.Duration) time.Duration {
 	return min(max(delay.Round(time.Millisecond), time.Millisecond), s.subject.System.MaxLinkDelay)
 }
 
-// fits reports whether a test with a number of cycles is likely to end within the share and the budget.
-func (s *Failovers) fits(cycles int) bool {
-	expected := firstTestInTests * s.usualTest()
-	if s.cycles > 0 {
-		expected = s.spent / time.Duration(s.cycles) * time.Duration(cycles)
-	}
-	share := s.subject.Budget / earlyShare
-	if s.cycles*rules.FailoversPerCycle >= wantedElections {
-		share = time.Since(s.subject.Started) / lateShare
-	}
-	return s.spent+expected <= share && expected <= s.subject.Left()
-}
-
-// Observe adds the time and the elections of a test to those of the source.
+// Observe adds the elections of a test to those of the source.
 func (s *Failovers) Observe(o *trial.Outcome) Use {
-	s.cycles += s.running
-	s.running = 0
-	s.spent += o.Took
+	s.isRunning = false
+	s.tests++
 	var led uint64
 	for i := range o.Run.History {
 		status := o.Run.History[i].Status

@@ -4,14 +4,18 @@ package sources
 // node that starts late or without its data.
 
 import (
+	"fmt"
+
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-// seedOffset keeps the seeds of these tests apart from those of the scripts, because a run is named after its seed. The
-// seeds of the scripts count up from [subject.FirstScriptSeed], and the offset is far more than a search uses of them.
+// seedOffset keeps the seeds of these tests apart from those of the rules, because a run is named after its seed.
 const seedOffset = 1 << 24
+
+// lifecycleElections estimates the duration of these tests, whose faults outlast several elections.
+const lifecycleElections = 20
 
 // Lifecycles proposes a test for each kind of promised fault in turn, and then begins another pass through the kinds.
 type Lifecycles struct {
@@ -23,23 +27,29 @@ type Lifecycles struct {
 // NewLifecycles returns the source of a calibrated search.
 func NewLifecycles(s *subject.Subject) *Lifecycles { return &Lifecycles{subject: s} }
 
-// NextPass returns the pass through the kinds of faults, from 1, to which the next test belongs. It returns 0 if the
-// system promises nothing, or the user has chosen the tests.
-func (s *Lifecycles) NextPass() int {
+// Offers returns the test of the next kind, unless the system promises nothing, or the user has chosen the tests.
+func (s *Lifecycles) Offers() []Offer {
 	kinds := s.subject.System.LifecycleKinds()
 	if kinds == 0 || s.subject.Tests > 0 || s.subject.Set.HasAny(plankey.ChoosesFaults) {
-		return 0
+		return nil
 	}
-	return 1 + s.shardTurns/kinds
+	offer := Offer{
+		Situation: fmt.Sprintf("survives.%d", s.nextTurn()%kinds), Worth: LikelyWorth, Variety: 2,
+		Elections: lifecycleElections, IgnoresBudget: true, Make: s.next,
+	}
+	if s.subject.Plan.SystemFile != "" {
+		// The author of a system file has asked for these tests, so they come as early as the rules.
+		offer.Worth = LikelyWorth * lifecycleElections / (startElections + roundElections)
+	}
+	return []Offer{offer}
 }
 
-// Next returns the test of the next kind, unless the plan or the rest of the budget does not allow it.
-func (s *Lifecycles) Next() (*trial.Test, error) {
-	if s.NextPass() == 0 {
-		return nil, nil
-	}
-	// The turns are numbered across all shards, from 0, so that no two shards run the same test.
-	turn := s.shardTurns*s.subject.Shards + s.subject.Shard - 1
+// nextTurn numbers the turns across all shards, from 0, so that no two shards run the same test.
+func (s *Lifecycles) nextTurn() int { return s.shardTurns*s.subject.Shards + s.subject.Shard - 1 }
+
+// next returns the test of the next kind, unless the plan or the rest of the budget does not allow it.
+func (s *Lifecycles) next() (*trial.Test, error) {
+	turn := s.nextTurn()
 	s.shardTurns++
 	t, fits := s.lifecycleTest(turn)
 	if !fits {

@@ -25,14 +25,10 @@ func TestOnlyPromisedFaultsAreDrawn(t *testing.T) {
 		t.Run(fmt.Sprintf("promise=%v", promise), func(t *testing.T) {
 			of := subjecttest.Calibrated(harness.Runner{}, plans.Default(), true)
 			of.System.Survives = strings.Fields(promise)
-			s := NewLifecycles(of)
+			nextTest := nextOf(t, nil, NewLifecycles(of))
 			var faults []string
 			for range 4 {
-				next, err := s.Next()
-				if err != nil {
-					t.Fatal(err)
-				}
-				if next != nil {
+				if next := nextTest(); next != nil {
 					faults = append(faults, next.Faults.Steps[0].Fault)
 				}
 			}
@@ -53,7 +49,7 @@ func TestAStalledDiskOutlastsTheTimeInWhichAQuorumMustServe(t *testing.T) {
 	of := subjecttest.Calibrated(harness.Runner{}, plan, true)
 	of.System.Survives = []string{declared.StalledDisk}
 	of.System.ServeWithin = space.ServeWithin
-	next, err := NewLifecycles(of).Next()
+	next, err := NewLifecycles(of).next()
 	if err != nil || next == nil {
 		t.Fatalf("%v, %v", next, err)
 	}

@@ -18,12 +18,12 @@ import (
 // but changing it gives every seed another test.
 const randomStream = 100
 
-// Repetitions repeats the rules that have held, in turn. It skips the others, because a rule that has failed has shown
+// Repetitions repeats the rules that have held. It skips the others, because a rule that has failed has shown
 // its finding already, and one that was not reached probably does not suit the system.
 type Repetitions struct {
 	subject *subject.Subject
-	// held has the rules in the order in which they are to be repeated.
-	held []rules.Rule
+	// offers has one offer for each of those rules.
+	offers []Offer
 }
 
 // NewRepetitions returns a source that has no rule yet.
@@ -32,20 +32,14 @@ func NewRepetitions(s *subject.Subject) *Repetitions { return &Repetitions{subje
 // AddIfHeld adds a rule to the ones that are repeated, if its result in the checklist says that it has held.
 func (s *Repetitions) AddIfHeld(rule rules.Rule, result results.RuleResult) {
 	if result == results.RuleHeld {
-		s.held = append(s.held, rule)
+		s.offers = append(s.offers, OfScript(rule, LikelyWorth, func() (*trial.Test, error) {
+			return s.testOf(rule, s.subject.NextScriptSeed(rule.Name)), nil
+		}))
 	}
 }
 
-// Next draws the settings and the habits for a test of the next rule. It returns nil if no rule has held yet, or if
-// the system does not support the drawn test, in which case the rule waits for its next turn.
-func (s *Repetitions) Next() (*trial.Test, error) {
-	if len(s.held) == 0 {
-		return nil, nil
-	}
-	rule := s.held[0]
-	s.held = append(s.held[1:], rule)
-	return s.testOf(rule, s.subject.NextScriptSeed()), nil
-}
+// Offers implements [Source]. The first test of each rule has already lowered its worth.
+func (s *Repetitions) Offers() []Offer { return s.offers }
 
 // testOf draws the settings and the habits for a test of a script. It returns nil if the system does not support it.
 func (s *Repetitions) testOf(rule rules.Rule, seed uint64) *trial.Test {
@@ -72,10 +66,12 @@ type named struct{ *Repetitions }
 // Named returns the source of a search whose tests all play the script of its subject.
 func (s *Repetitions) Named() Source { return named{s} }
 
-// Next returns an error if the system does not support the script.
-func (n named) Next() (*trial.Test, error) {
+func (n named) Offers() []Offer { return Only(n.next) }
+
+// next returns an error if the system does not support the script.
+func (n named) next() (*trial.Test, error) {
 	rule, _ := rules.Named(n.subject.Script) // The search has refused an unknown name.
-	seed := n.subject.NextScriptSeed()
+	seed := n.subject.NextScriptSeed(rule.Name)
 	plain, support := n.subject.ScriptTest(rule, seed)
 	if !support.Works {
 		return nil, &plans.UsageError{Reason: "the script " + rule.Name + " cannot run: " + support.Why}

@@ -1,13 +1,12 @@
 // Package sources defines what a kind of test offers to a search. Each further file has one such source, and
 // a large source has a subpackage.
 //
-// A source chooses tests and learns from their outcomes, but it runs nothing and does not decide when its turn comes.
-// The search calls its methods from one goroutine, so a source needs no lock, and its tests need no cluster.
+// A source offers tests and learns from their outcomes, but it runs nothing. The [Scheduler] chooses among the offers
+// of all sources. The search calls both from one goroutine, so a source needs no lock, and its tests need no cluster.
 //
-// To add a source, write a file with a type that implements [Source], like [Lifecycles]. Let its seeds
-// depend on the shard, and keep them apart from those of other sources, because they name the runs. Test it with
-// package subjecttest. Then give it a turn in internal/search/turns.go, with a comment that gives the reason for its
-// share.
+// To add a source, write a file with a type that implements [Source], like [Lifecycles]. Let its seeds depend on the
+// shard, and keep them apart from those of other sources, because they name the runs. Test it with package
+// subjecttest, and add it to the list in internal/search/driver.go.
 package sources
 
 import (
@@ -21,9 +20,9 @@ import (
 
 // A Source proposes the tests of one kind.
 type Source interface {
-	// Next returns the next test, or nil if the source has none now. An error ends the search.
-	Next() (*trial.Test, error)
-	// Observe learns from a test that Next has returned, and says what becomes of its run. Several tests of a source
+	// Offers returns the tests that the source could make now.
+	Offers() []Offer
+	// Observe learns from the test of an offer, and says what becomes of its run. Several tests of a source
 	// may run at a time, so their outcomes arrive in any order.
 	Observe(o *trial.Outcome) Use
 }

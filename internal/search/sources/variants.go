@@ -42,6 +42,9 @@ func NewVariants(s *subject.Subject) (*Variants, error) {
 	return &Variants{subject: s, original: original}, nil
 }
 
+// Offers implements [Source].
+func (s *Variants) Offers() []Offer { return Only(s.Next) }
+
 // Next returns the next variant.
 func (s *Variants) Next() (*trial.Test, error) {
 	s.begun++

@@ -48,7 +48,11 @@ func (s *Subject) Draw(
 	system.Works = func(fault schedule.Fault, params schedule.Params) bool {
 		return (works == nil || works(fault, params)) && (p.UpgradeTo != "" || !fault.About().Upgrades())
 	}
-	t = explore.Draw(seed, system, t)
+	if system.Focus == "" {
+		t = explore.Draw(seed, system, t)
+	} else {
+		t = explore.DrawDense(seed, system, t)
+	}
 	copyValues(&p, &t.Plan, func(key *plankey.Key) bool { return !fixed[key] })
 	p.Seed = seed
 	s.takeRegisterOptions(&p, t, set)

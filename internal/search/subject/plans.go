@@ -70,6 +70,15 @@ func (s *Subject) CalibrationPlan() plans.Plan {
 	return resized
 }
 
+// StartTest returns the test of a plan with which the system must start. The cluster gets twice its usual time, because
+// a failure accuses the system.
+func (s *Subject) StartTest(plan plans.Plan) trial.Test {
+	if !s.Set[plankey.ReadyLimit] {
+		plan.ReadyLimit *= 2
+	}
+	return trial.Test{Plan: plan, Role: trial.StartTest}
+}
+
 // WithNodes returns the plan of the calibration for a number of nodes.
 func (s *Subject) WithNodes(nodes int) *plans.Plan {
 	plan := s.CalibrationPlan()

@@ -2,6 +2,8 @@ package subject
 
 import (
 	"cmp"
+	"fmt"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"time"
@@ -151,10 +153,15 @@ func (s *Subject) optionsOf(rule rules.Rule) (names []string) {
 	return names
 }
 
-// NextScriptSeed returns a new seed for the test of a script at each call. No other shard gets the same seed.
-func (s *Subject) NextScriptSeed() uint64 {
-	s.scriptSeeds++
-	return s.Plan.Seed + FirstScriptSeed + s.scriptSeeds*uint64(s.Shards) + uint64(s.Shard)
+// NextScriptSeed returns a new seed for a test of a script at each call. It does not depend on the tests of other
+// scripts, so the seed of a search gives the same tests in whichever order the scheduler takes them.
+func (s *Subject) NextScriptSeed(script string) uint64 {
+	if s.scriptSeeds == nil {
+		s.scriptSeeds = make(map[string]int)
+	}
+	s.scriptSeeds[script]++
+	hash := crc32.ChecksumIEEE(fmt.Appendf(nil, "%s %d %d", script, s.scriptSeeds[script], s.Shard))
+	return s.Plan.Seed + FirstScriptSeed + uint64(hash)
 }
 
 // scriptSettings returns the settings that suit a script, and the time of an election with them.

@@ -76,9 +76,9 @@ type Subject struct {
 	// Budget is the time from Started for the calibration and the tests.
 	Budget  time.Duration
 	Started time.Time
-	// TriesAllRules is true if the rules come first in a search with drawn tests, and Budget does not limit them.
+	// TriesAllRules is true if Budget does not limit the rules of a search with drawn tests.
 	TriesAllRules bool
-	// overtime is the [time.Duration] by which the search outlasts Budget for the sake of the rules.
+	// overtime is the [time.Duration] by which the search outlasts Budget for the sake of its calibration.
 	overtime atomic.Int64
 	// Tests is the number of tests that the user has asked for, or 0 for as many as the budget allows.
 	Tests int
@@ -93,8 +93,8 @@ type Subject struct {
 
 	// DrawnTests counts the seeds that [Subject.NextSeed] has returned.
 	DrawnTests uint64
-	// scriptSeeds counts the seeds that [Subject.NextScriptSeed] has returned.
-	scriptSeeds uint64
+	// scriptSeeds counts the seeds that [Subject.NextScriptSeed] has returned for each script.
+	scriptSeeds map[string]int
 	// supportCache has the results of [Subject.worksCached].
 	supportCache sync.Map
 }
@@ -183,13 +183,13 @@ func (s *Subject) NextSeed() uint64 {
 // HasStatedTimes reports whether the user has said how long an election takes, so that no calibration is needed.
 func (s *Subject) HasStatedTimes() bool { return s.Described.Space.Election > 0 }
 
-// RunsAllRules reports whether the search runs its rules before any other test, and is meant to finish them.
+// RunsAllRules reports whether the search is meant to finish its rules.
 func (s *Subject) RunsAllRules() bool { return s.OnlyRules != nil || s.TriesAllRules }
 
 // Limit returns the time from Started at which the tests end. It is Budget unless [Subject.SetLimit] has changed it.
 func (s *Subject) Limit() time.Duration { return s.Budget + time.Duration(s.overtime.Load()) }
 
-// SetLimit moves the end of the tests. The shares of the sources still follow from Budget. It may be called while tests
+// SetLimit moves the end of the tests. It may be called while tests
 // run.
 func (s *Subject) SetLimit(limit time.Duration) { s.overtime.Store(int64(limit - s.Budget)) }
 

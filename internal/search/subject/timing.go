@@ -31,21 +31,12 @@ type Timing struct {
 	// other kinds of tests, so a change must take those into account.
 	AbsencesAt []uint64
 
-	// TestsPerRepetition says that a rule is repeated once in this many rounds of other tests. A lower value finds more
-	// of the bugs that a rule reveals only sometimes, but leaves less time to drawn tests.
-	TestsPerRepetition int
-	// TestsPerDiskError is the number of rounds between the tests in which a single operation of a disk fails, during
-	// the first pass over those tests. A lower value completes the pass sooner, but leaves less time to other tests.
-	TestsPerDiskError int
-	// UrgentExaminations is the number of urgent examinations that follow each rule, until all of them have begun.
-	UrgentExaminations int
 	// ComparedFailures is the number of failed tests that the search wants to compare with passed ones, in order to
 	// explain a failure. A higher value leaves fewer coincidences in the explanation, but delays the report.
 	ComparedFailures int
 }
 
-// realTime applies to clusters of real processes. Their tests are slow, so it spends few of them on repetitions, disk
-// errors and comparisons.
+// realTime applies to clusters of real processes. Their tests are slow, so it spends few of them on comparisons.
 var realTime = Timing{
 	WallClock:    true,
 	limitFactor:  1,
@@ -55,12 +46,8 @@ var realTime = Timing{
 	// Random moves never wait in vain and send few requests, so they cause the most elections for their cost.
 	MovesEvery: 2,
 	// The first absence comes early, because the scripts leave a short search the time for only a few drawn tests.
-	AbsencesAt: []uint64{2, 5},
-	// A rule takes about as long as another test.
-	TestsPerRepetition: 8,
-	TestsPerDiskError:  6,
-	UrgentExaminations: 1,
-	ComparedFailures:   5,
+	AbsencesAt:       []uint64{2, 5},
+	ComparedFailures: 5,
 }
 
 // virtualTime applies to simulations, whose tests cost only processor time.
@@ -77,15 +64,10 @@ var virtualTime = Timing{
 	limitFactor: 3,
 	// Nothing else reveals a missing fsync, and only one drawn fault in fifty is a power failure. In real time the rounds
 	// have more of them.
-	TestsPowerAlone: true,
-	MovesEvery:      BasicEvery,
-	AbsencesAt:      []uint64{5, 6},
-	// A rule has few requests, so it takes less than half of the time of another test.
-	TestsPerRepetition: 3,
-	TestsPerDiskError:  2,
-	// A search under the supervisor has only a few rounds in a minute.
-	UrgentExaminations: 3,
-	ComparedFailures:   16,
+	TestsPowerAlone:  true,
+	MovesEvery:       BasicEvery,
+	AbsencesAt:       []uint64{5, 6},
+	ComparedFailures: 16,
 }
 
 // TimingOf returns the parameters for a kind of cluster.

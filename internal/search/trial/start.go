@@ -1,6 +1,8 @@
 package trial
 
 import (
+	"slices"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/internal/judge/recurrence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -34,6 +36,13 @@ func (o *Outcome) Began() bool {
 // NodeDidNotStart reports whether a node exited or did not serve before the clients began.
 func (o *Outcome) NodeDidNotStart() bool {
 	return !o.Began() && o.hasFailure(rundir.NodeFailed) && !o.HarnessFailed()
+}
+
+// HasNoFirstLeader reports whether the nodes have answered, but have not elected a leader with which the clients could
+// begin.
+func (o *Outcome) HasNoFirstLeader() bool {
+	isLeaderless := func(p rundir.Problem) bool { return p.Leaderless }
+	return o.NodeDidNotStart() && !o.Interrupted && slices.ContainsFunc(o.Judgement.Failures, isLeaderless)
 }
 
 // AccuseOfNoStart turns the failed start of a cluster into a violation, by adding an invalid result to o.Judgement and

@@ -4,7 +4,7 @@
 package cells
 
 import (
-	"cmp"
+	"math"
 	"math/rand/v2"
 	"slices"
 
@@ -16,16 +16,11 @@ import (
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
 
-const (
-	// A cell in which public bugs were found gets likelyCellWeight tests for each test of another cell.
-	likelyCellWeight = 2
-	// A stage that unobservedTests tests have not observed is probably invisible in the system, or does not occur. The
-	// weight of its cells is then divided by unobservedPenalty.
-	unobservedTests   = 3
-	unobservedPenalty = 2
-)
+// A stage that unobservedTests tests have not observed is probably invisible in the system, or does not occur. The
+// worth of its cells is then divided by unobservedPenalty.
+const unobservedTests, unobservedPenalty = 3, 4
 
-// Source chooses the cells, and draws their tests.
+// Source offers the cells, and draws their tests.
 type Source struct {
 	subject *subject.Subject
 	// table has a line for each of [rules.Cells], or none in a search without scripts.
@@ -34,6 +29,8 @@ type Source struct {
 	cells []*cell
 	// byName also has the cells that were given up, because their tests may still run.
 	byName map[string]*cell
+	// unobserved has the rows of the table whose stages the tests have failed to observe.
+	unobserved map[string]bool
 	// hadLargeEntries is true once a test has been chosen to have large values together with small messages.
 	hadLargeEntries bool
 }
@@ -61,6 +58,7 @@ func New(of *subject.Subject) *Source {
 		isOfThisShard := i%of.Shards == of.Shard-1
 		if line.Why == "" && isOfThisShard {
 			c := &cell{Rule: rule, line: line}
+			c.offer = s.offerOf(c)
 			s.cells = append(s.cells, c)
 			s.byName[rule.Name] = c
 		}
@@ -70,17 +68,33 @@ func New(of *subject.Subject) *Source {
 	return s
 }
 
-// Next returns a test of the cell that has had the fewest for its weight, or nil if the source has no cell.
-func (s *Source) Next() (*trial.Test, error) {
-	c := s.nextCell()
-	if c == nil {
-		return nil, nil
+// offerOf returns the offer of a cell whose stage may be observable.
+func (s *Source) offerOf(c *cell) sources.Offer {
+	worth := float64(sources.OrdinaryWorth)
+	if c.Cell.IsLikely {
+		worth = sources.LikelyWorth
 	}
-	c.begun++
-	// The first test of a likely cell is plain, because its public bugs need nothing more.
-	isVaried := c.begun > 1 || !c.Cell.IsLikely
-	t := s.cellTest(c.Rule, s.subject.NextScriptSeed(), isVaried)
-	return &t, nil
+	// A script repeats its moves because each repetition is a further chance.
+	worth *= math.Sqrt(float64(max(c.Repeats, 1)))
+	offer := sources.OfScript(c.Rule, worth, func() (*trial.Test, error) {
+		c.begun++
+		// The first test of a likely cell is plain, because its public bugs need nothing more.
+		isVaried := c.begun > 1 || !c.Cell.IsLikely
+		return new(s.cellTest(c.Rule, s.subject.NextScriptSeed(c.Name), isVaried)), nil
+	})
+	offer.Shared = []string{c.Cell.Procedure, c.line.Row(), c.Cell.Interruption}
+	return offer
+}
+
+// Offers implements [sources.Source].
+func (s *Source) Offers() []sources.Offer {
+	return lists.Map(s.cells, func(c *cell) sources.Offer {
+		offer := c.offer
+		if s.unobserved[c.line.Row()] {
+			offer.Worth /= unobservedPenalty
+		}
+		return offer
+	})
 }
 
 // Observe counts a test in the line of its cell. A test which shows that followers do not forward writes is not counted
@@ -94,6 +108,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	} else {
 		c.line.Add(sources.InterruptionOf(c.Rule, o))
 	}
+	s.unobserved = s.table.Unobserved(unobservedTests)
 	if c.line.Tests > 0 {
 		s.subject.Rotation.MarkTried(c.Name)
 	}
@@ -102,18 +117,6 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 
 // Report adds the table of the stages, in which an untried cell has no test.
 func (s *Source) Report(result *results.Exploration) { result.Stages = s.table }
-
-// HasUntriedLikelyCell reports whether the next cell has had public bugs, but no test yet.
-func (s *Source) HasUntriedLikelyCell() bool {
-	next := s.nextCell()
-	return next != nil && next.Cell.IsLikely && next.begun == 0
-}
-
-// HasWaitingCell reports whether the search continues a series, and has not begun a test of the next cell.
-func (s *Source) HasWaitingCell() bool {
-	next := s.nextCell()
-	return next != nil && s.subject.Rotation.Continues() && next.begun == 0
-}
 
 // NeighbourOf returns the test of a cell that shares either the stage or the interruption with the named script, but
 // not both. It returns false if there is no such cell, or if the script is not a cell.
@@ -130,7 +133,7 @@ func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
 	if len(neighbours) == 0 {
 		return t, false
 	}
-	seed := s.subject.NextScriptSeed()
+	seed := s.subject.NextScriptSeed(script)
 	// The stream differs from [randomStream], so that the choice is independent of the draws of the test.
 	const neighbourStream = 0
 	random := rand.New(rand.NewPCG(seed, neighbourStream))
@@ -140,67 +143,10 @@ func (s *Source) NeighbourOf(script string) (t trial.Test, has bool) {
 // A cell is one entry in the table of stages and interruptions, such as a restart while a snapshot is being sent.
 type cell struct {
 	rules.Rule
-	line *results.Interruption
+	line  *results.Interruption
+	offer sources.Offer
 	// begun counts the tests of the cell, including the ones that still run.
 	begun int
-}
-
-// nextCell returns the cell that has had the fewest tests for its weight, or nil if there is none. Ties are broken in
-// this order: the procedure with the fewest tests for each of its likely cells, the script that is repeated most often
-// within a test, and the interruption with the fewest tests in its procedure. In a search that continues a series, the
-// cell that has waited longest precedes all of that.
-func (s *Source) nextCell() *cell {
-	if len(s.cells) == 0 {
-		return nil
-	}
-	type column struct{ procedure, interruption string }
-	columnOf := func(c *cell) column { return column{c.Cell.Procedure, c.Cell.Interruption} }
-	testsByProcedure := make(map[string]int)
-	testsByColumn := make(map[column]int)
-	likelyByProcedure := make(map[string]int)
-	for _, c := range s.cells {
-		testsByProcedure[c.Cell.Procedure] += c.begun
-		testsByColumn[columnOf(c)] += c.begun
-		if c.Cell.IsLikely {
-			likelyByProcedure[c.Cell.Procedure]++
-		}
-	}
-	unobserved := s.table.Unobserved(unobservedTests)
-	cost := func(c *cell) float64 {
-		weight := 1.0
-		if c.Cell.IsLikely {
-			weight = likelyCellWeight
-		}
-		if unobserved[c.line.Row()] {
-			weight /= unobservedPenalty
-		}
-		return float64(c.begun+1) / weight
-	}
-	testsPerLikelyCell := func(c *cell) float64 {
-		return float64(testsByProcedure[c.Cell.Procedure]) / float64(max(likelyByProcedure[c.Cell.Procedure], 1))
-	}
-	return slices.MinFunc(s.cells, func(a, b *cell) int {
-		return cmp.Or(
-			cmp.Compare(s.lastTried(a), s.lastTried(b)),
-			cmp.Compare(cost(a), cost(b)),
-			cmp.Compare(testsPerLikelyCell(a), testsPerLikelyCell(b)),
-			cmp.Compare(b.Repeats, a.Repeats),
-			cmp.Compare(testsByColumn[columnOf(a)], testsByColumn[columnOf(b)]),
-		)
-	})
-}
-
-// lastTried returns the number of the last search that has begun a test of a cell. It is 0 for all cells unless this
-// search continues a series.
-func (s *Source) lastTried(c *cell) int {
-	rotation := s.subject.Rotation
-	switch {
-	case !rotation.Continues():
-		return 0
-	case c.begun > 0:
-		return rotation.Searches
-	}
-	return rotation.LastTried(c.Name)
 }
 
 // leaveOutForwarding gives up the cells that need a follower to forward writes. why becomes the reason in the lines of

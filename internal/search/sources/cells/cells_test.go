@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/script/stages"
 	"github.com/capsize-raft/capsize/internal/search/explore"
+	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
 )
@@ -31,7 +32,7 @@ func newSourceWithoutData() *Source {
 
 func TestAnOutcomeCountsInTheLineOfItsCell(t *testing.T) {
 	s := newDurableSource()
-	next, err := s.Next()
+	next, err := s.Offers()[0].Make()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,61 +72,54 @@ func ruleNamed(t *testing.T, name string) rules.Rule {
 	return rule
 }
 
-// playCells counts a test for each of the next cells of a search, and returns these cells.
-func playCells(s *Source, count int) (played []*cell) {
+// playCells begins the tests of the cells that a scheduler chooses first, and returns these cells.
+func playCells(t *testing.T, s *Source, count int) (played []*cell) {
+	t.Helper()
+	scheduler := sources.NewScheduler(s.subject.Rotation)
 	for range count {
-		c := s.nextCell()
-		c.begun++
-		played = append(played, c)
+		choice, err := scheduler.Choose([]sources.Source{s}, func(sources.Offer) bool { return true })
+		if err != nil {
+			t.Fatal(err)
+		}
+		played = append(played, s.byName[choice.Test.Rule()])
 	}
 	return played
 }
 
-func TestAShortSearchBeginsWithALikelyCellOfEachProcedure(t *testing.T) {
-	// This many procedures have a likely cell.
-	const procedureCount = 8
-	procedures := make(map[string]bool)
-	for _, c := range playCells(newDurableSource(), procedureCount) {
-		procedures[c.Cell.Procedure] = c.Cell.IsLikely
-	}
-	if len(procedures) != procedureCount {
-		t.Errorf("the first cells have the procedures %v, want %d different ones", procedures, procedureCount)
-	}
-	for procedure, isLikely := range procedures {
-		if !isLikely {
-			t.Errorf("%s begins with an unlikely cell, want a likely one", procedure)
-		}
-	}
-}
-
-func TestALongSearchPlaysEveryCellBeforeItRepeatsAnUnlikelyOne(t *testing.T) {
+func TestAShortSearchHasEachProcedureAndEachLikelyCell(t *testing.T) {
 	s := newDurableSource()
-	playCells(s, len(rules.Cells())+countLikely(s))
-	wantByLikelihood := map[bool]int{false: 1, true: likelyCellWeight}
+	hasTest := make(map[string]bool)
+	for _, c := range playCells(t, s, 2*countLikely(s)) {
+		hasTest[c.Cell.Procedure] = true
+	}
 	for _, c := range s.cells {
-		if want := wantByLikelihood[c.Cell.IsLikely]; c.begun != want {
-			t.Errorf("%s had %d tests, want %d", c.Name, c.begun, want)
+		if !hasTest[c.Cell.Procedure] || c.Cell.IsLikely && c.Repeats == 0 && c.begun == 0 {
+			t.Errorf("%s had %d tests, and its procedure had one: %t", c.Name, c.begun, hasTest[c.Cell.Procedure])
 		}
 	}
 }
 
-func TestALikelyCellWaitsForTheOthersIfNoTestObservesItsStage(t *testing.T) {
+func TestALongSearchPlaysEveryCell(t *testing.T) {
 	s := newDurableSource()
-	c := cellNamed(t, s, "replay.alone.late-to-node")
-	c.line.Add(results.Interruption{Tests: unobservedTests})
-	playCells(s, countLikely(s)-1)
-	if c.begun != 0 {
-		t.Errorf("%s had %d tests before the other likely cells had theirs, want 0", c.Name, c.begun)
+	playCells(t, s, 2*len(s.cells))
+	for _, c := range s.cells {
+		if c.begun == 0 {
+			t.Errorf("%s had no test", c.Name)
+		}
 	}
 }
 
-func TestALikelyCellKeepsItsPriorityIfOneTestObservesItsStage(t *testing.T) {
-	s := newDurableSource()
-	c := cellNamed(t, s, "replay.alone.late-to-node")
-	c.line.Add(results.Interruption{Tests: unobservedTests, Reached: 1})
-	playCells(s, countLikely(s))
-	if c.begun == 0 {
-		t.Errorf("%s had no test in the first turn of the likely cells, want one", c.Name)
+func TestACellIsWorthLessOnlyIfNoTestObservesItsStage(t *testing.T) {
+	for reached, wantsLess := range map[int]bool{0: true, 1: false} {
+		s := newDurableSource()
+		c := s.cells[0]
+		c.line.Add(results.Interruption{Tests: unobservedTests, Reached: reached})
+		o := subjecttest.Ran(t, "")
+		o.Test = s.cellTest(c.Rule, 1, false /* isVaried */)
+		s.Observe(o)
+		if got := s.Offers()[0].Worth; (got < c.offer.Worth) != wantsLess {
+			t.Errorf("after %d tests have reached its stage, %s is worth %v instead of %v", reached, c.Name, got, c.offer.Worth)
+		}
 	}
 }
 
@@ -148,18 +142,6 @@ func TestNoCellForwardsWritesAfterFollowersHaveRefusedThem(t *testing.T) {
 	}
 	if line.Why != why {
 		t.Errorf("the reason is %q, want %q", line.Why, why)
-	}
-}
-
-func TestALikelyCellIsUntriedUntilEachOneHasBegun(t *testing.T) {
-	s := newDurableSource()
-	playCells(s, countLikely(s)-1)
-	if !s.HasUntriedLikelyCell() {
-		t.Error("before the last likely cell, HasUntriedLikelyCell() = false, want true")
-	}
-	playCells(s, 1)
-	if s.HasUntriedLikelyCell() {
-		t.Error("after the last likely cell, HasUntriedLikelyCell() = true, want false")
 	}
 }
 
@@ -277,7 +259,8 @@ func TestOnlyAVariedTestOfACellHasASecondProcedureOrAHardship(t *testing.T) {
 		if len(overlaps) > 1 {
 			t.Errorf("the seed %d has the second procedures %q, want at most one", seed, overlaps)
 		}
-		if len(overlaps) == 1 && varied.Plan.Nodes < minNodesForOverlap {
+		changesMembers := len(overlaps) == 1 && overlaps[0] != "overlapping-transfer"
+		if changesMembers && varied.Plan.Nodes < minNodesForOverlap {
 			t.Errorf("the seed %d has %q on %d nodes, want at least %d nodes",
 				seed, overlaps, varied.Plan.Nodes, minNodesForOverlap)
 		}
@@ -333,7 +316,7 @@ func TestACellGetsItsHabitAndIsLikelyOnlyIfTheSystemHasTheHabit(t *testing.T) {
 	}
 }
 
-func TestASeriesOfShortSearchesTriesEachCellBeforeItRepeatsOne(t *testing.T) {
+func TestASeriesOfShortSearchesContinuesWithOtherCells(t *testing.T) {
 	subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
 	subj.Rotation = new(results.Rotation)
 	o := subjecttest.Ran(t, "")
@@ -341,16 +324,12 @@ func TestASeriesOfShortSearchesTriesEachCellBeforeItRepeatsOne(t *testing.T) {
 	for range 2 {
 		subj.Rotation = subj.Rotation.Next()
 		s := New(subj)
-		if s.HasWaitingCell() != (len(tried) > 0) {
-			t.Fatalf("search %d: only a later search lets all cells take turns with the rules", subj.Rotation.Searches)
-		}
-		for range 5 {
-			next, _ := s.Next()
-			if tried[next.Rule()] {
-				t.Fatalf("%s is repeated after only %d cells", next.Rule(), len(tried))
+		for _, c := range playCells(t, s, 5) {
+			if tried[c.Name] {
+				t.Fatalf("%s is repeated after only %d cells", c.Name, len(tried))
 			}
-			tried[next.Rule()] = true
-			o.Test = *next
+			tried[c.Name] = true
+			o.Test = s.cellTest(c.Rule, 1, false /* isVaried */)
 			s.Observe(o)
 		}
 	}

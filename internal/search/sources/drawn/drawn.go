@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
@@ -39,6 +40,60 @@ type Source struct {
 // New returns the source of a search. The subject must be calibrated before the first test is drawn.
 func New(s *subject.Subject, progress Progress) *Source {
 	return &Source{subject: s, progress: progress}
+}
+
+// These describe the offers of ordinary and of dense tests. For its cost, each is worth about as much as a rule. They
+// last longer than their estimates say, but cost less for each election time, because a script sends bursts of
+// requests.
+const (
+	ordinaryWorth, ordinaryElections, variety = 9, 9, 150
+	denseWorth, denseElections, denseVariety  = 5, 6, 60
+)
+
+// Offers returns the next test, unless the rest of the budget is too short for any.
+func (s *Source) Offers() []sources.Offer {
+	if s.subject.Left() <= s.progress.MeanOverhead()+s.subject.Timing.ShortestTest {
+		return nil
+	}
+	// The first test of each position has what no script has, such as watches and several groups.
+	position := fmt.Sprintf("drawn.%d", s.subject.DrawnTests%subject.BasicEvery)
+	offers := []sources.Offer{{
+		Situation: "drawn", Worth: ordinaryWorth, Variety: variety, Shared: []string{position, "any drawn"},
+		Elections: ordinaryElections, IgnoresBudget: true, Make: s.Next,
+	}}
+	if s.subject.Tests > 0 || s.subject.Set.HasAny(plankey.ChoosesFaults) {
+		return offers
+	}
+	for _, focus := range explore.Focuses {
+		situation := "dense." + string(focus)
+		worth, elections := float64(denseWorth), float64(denseElections)
+		if focus == explore.OnMembers {
+			// Such a test has more nodes and takes longer, but no other one has as many of its procedures.
+			worth, elections = 2*worth, 2*elections
+		}
+		offers = append(offers, sources.Offer{
+			Situation: situation, Worth: worth, Variety: denseVariety, Elections: elections,
+			Shared: []string{string(focus), "any dense"},
+			Make:   func() (*trial.Test, error) { return s.dense(focus, s.subject.NextScriptSeed(situation)), nil },
+		})
+	}
+	return offers
+}
+
+// dense draws a test that is dense in one kind of event. It returns nil if the system or the user's plan rules that
+// out.
+func (s *Source) dense(focus explore.Focus, seed uint64) *trial.Test {
+	system := s.subject.System
+	system.Focus = focus
+	system.Events = s.progress.Events()
+	plan, faults := s.subject.Draw(s.subject.Plan, seed, system, s.subject.Set)
+	s.subject.LowerSnapshots(&plan, subject.MinThreshold)
+	s.limitCheckTimeout(&plan)
+	t := trial.Test{Plan: plan, Faults: faults, Role: trial.Drawn, HasDrawnValues: true}
+	if len(faults.Steps) == 0 || s.subject.Runner.Validate(t) != nil {
+		return nil
+	}
+	return &t
 }
 
 // Next draws the next test of this shard. It fails if the system allows none of many plans in a row.

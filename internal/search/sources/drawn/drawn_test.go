@@ -431,3 +431,18 @@ func TestTheFirstTestWithAbsencesHasWatchesIfTheSystemSupportsThem(t *testing.T)
 		})
 	}
 }
+
+func TestDenseTestsAreOfferedUnlessTheUserHasChosenTheFaults(t *testing.T) {
+	withFaults := plans.Default()
+	withFaults.Nemesis = []string{"kill"}
+	if offers := newSource(withFaults, true /* isDurable */).Offers(); len(offers) != 1 {
+		t.Errorf("with --nemesis there are %d offers, want only the ordinary one", len(offers))
+	}
+	for _, isDurable := range []bool{false, true} {
+		offers := newSource(plans.Default(), isDurable).Offers()
+		crashes := offers[1+slices.Index(explore.Focuses, explore.OnCrashes)]
+		if test, err := crashes.Make(); err != nil || (test != nil) != isDurable {
+			t.Errorf("a system that keeps its data: %t, gets the dense crashes %v: %v", isDurable, test, err)
+		}
+	}
+}

@@ -2,7 +2,6 @@
 package rulelist
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -23,8 +22,8 @@ import (
 var patience = [...]time.Duration{1, 2, 1, 3, 1, 1}
 
 const (
-	// MaxAttempts is how often a search that runs all its rules plays a script that misses its situation.
-	MaxAttempts = len(patience)
+	// maxAttempts is how often a search that runs all its rules plays a script that misses its situation.
+	maxAttempts = len(patience)
 	// maxWithoutVerdict is the limit for a script that reaches its situation in a run without a verdict. One such run can
 	// be an accident, but several show that the rule cannot be checked.
 	maxWithoutVerdict = 3
@@ -42,13 +41,14 @@ type Source struct {
 	lines results.Checklist
 	// byName has all rules of this source, including those that have begun. They point into lines.
 	byName map[string]listedRule
-	// waiting has the rules that have not begun, in the order in which they are to run.
+	// waiting has the rules that have not begun.
 	waiting []listedRule
 	// undecidedRuns counts, for each rule, the runs that have missed its situation or have no verdict.
 	undecidedRuns map[string]int
 	// isUndecided has the rules whose latest run was such a one.
 	isUndecided map[string]bool
-	// isListed is true once the calibration has shown that the result has a checklist.
+	// isListed is true once the calibration has shown that the result has a checklist. Until then only the rules that
+	// need no measured time are offered.
 	isListed bool
 }
 
@@ -59,30 +59,14 @@ func New(subj *subject.Subject, note func(string, ...any), onResult func(rules.R
 		subject: subj, note: note, onResult: onResult,
 		byName: make(map[string]listedRule), undecidedRuns: make(map[string]int), isUndecided: make(map[string]bool),
 	}
-	s.lines, s.waiting = newChecklist(s.ownRules(), subj.RunsAllRules())
+	s.lines, s.waiting = newChecklist(s.ownRules())
 	for _, rule := range s.waiting {
 		s.byName[rule.Name] = rule
 	}
-	slices.SortStableFunc(s.waiting, s.compareLastTried)
 	return s
 }
 
-// compareLastTried orders first the rule that has waited longer in a series of searches.
-func (s *Source) compareLastTried(a, b listedRule) int {
-	return cmp.Compare(s.subject.Rotation.LastTried(a.Name), s.subject.Rotation.LastTried(b.Name))
-}
-
-// HasEarly reports whether the next rule needs no measured time, and so can begin during the calibration.
-func (s *Source) HasEarly() bool { return len(s.waiting) > 0 && s.waiting[0].Early }
-
-// Take removes the next rule from those that wait, and returns its name. There must be one.
-func (s *Source) Take() string {
-	name := s.waiting[0].Name
-	s.waiting = s.waiting[1:]
-	return name
-}
-
-// EndCalibration lets the rules that need the calibration begin, and moves the urgent ones to the front. isListed says
+// EndCalibration lets the rules that need the calibration begin. isListed says
 // whether the search turns out to have a checklist. hasServed says whether the system has served requests during the
 // calibration; if it has not, the search ends with its first test. No further rule runs unless both are true.
 func (s *Source) EndCalibration(isListed, hasServed bool) {
@@ -95,9 +79,6 @@ func (s *Source) EndCalibration(isListed, hasServed bool) {
 			s.lines[i].Why = "it was not run, because the search ended with its first test"
 		}
 	}
-	slices.SortStableFunc(s.waiting, func(a, b listedRule) int {
-		return cmp.Or(s.compareLastTried(a, b), lists.TrueFirst(a.isUrgent(), b.isUrgent()))
-	})
 }
 
 // IsListed reports whether the result of a calibrated search has a checklist.
@@ -114,14 +95,21 @@ func (s *Source) WaitingRounds() (rounds int) {
 	return rounds
 }
 
-// Next returns the test of the next rule that applies to the system.
-func (s *Source) Next() (*trial.Test, error) {
-	for len(s.waiting) > 0 {
-		if t := s.TestOf(s.Take()); t != nil {
-			return t, nil
+// Offers returns the rules that wait. A rule that turns out not to apply is not offered again.
+func (s *Source) Offers() (offers []sources.Offer) {
+	for _, rule := range s.waiting {
+		if !s.isListed && !rule.Early {
+			continue
 		}
+		offer := sources.OfScript(rule.Rule, worthOf(rule.Rule), func() (*trial.Test, error) {
+			s.waiting = slices.DeleteFunc(s.waiting, func(other listedRule) bool { return other.Name == rule.Name })
+			return s.TestOf(rule.Name), nil
+		})
+		offer.Shared = append(offer.Shared, rule.Topic)
+		offer.IgnoresBudget = s.subject.TriesAllRules
+		offers = append(offers, offer)
 	}
-	return nil, nil
+	return offers
 }
 
 // TestOf returns the test of a rule. If the rule does not apply, it says why in its line, and returns nil.
@@ -143,9 +131,10 @@ func (s *Source) scriptTest(rule rules.Rule) (trial.Test, schedule.Support) {
 	position += s.undecidedRuns[rule.Name] * len(rules.All)
 	t, support := s.subject.ScriptTest(rule, s.subject.Plan.Seed+subject.FirstRuleSeed+uint64(position))
 	if support.Works {
-		factor := patience[s.undecidedRuns[rule.Name]%MaxAttempts]
+		factor := patience[s.undecidedRuns[rule.Name]%maxAttempts]
 		t.Faults.Script.Election *= factor
 		t.Plan.TimeLimit *= factor
+		t.OutlastsBudget = s.subject.TriesAllRules
 	}
 	return t, support
 }
@@ -167,6 +156,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	line.Took = o.Took
 	line.Result, line.Why = s.resultOf(o, reach)
 	line.NotTried = o.Interrupted && line.Result == results.RuleNotReached && !o.AffectsResult()
+	line.IsSetAside = line.Result == results.RuleNotApplicable && reach.Why == ""
 	if !line.NotTried {
 		s.subject.Rotation.MarkTried(rule.Name)
 	}
@@ -189,7 +179,7 @@ func (s *Source) Observe(o *trial.Outcome) sources.Use {
 	s.isUndecided[rule.Name] = leavesUndecided(o, line, reach)
 	if s.isUndecided[rule.Name] && s.subject.RunsAllRules() {
 		s.undecidedRuns[rule.Name]++
-		limit := MaxAttempts
+		limit := maxAttempts
 		if reach.Why == "" && !reach.LacksRound {
 			limit = maxWithoutVerdict
 		}

@@ -1,6 +1,7 @@
 package rulelist
 
 import (
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -8,12 +9,14 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
 	"github.com/capsize-raft/capsize/internal/script/rules"
+	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/subject"
 	"github.com/capsize-raft/capsize/internal/search/subject/subjecttest"
 	"github.com/capsize-raft/capsize/internal/search/trial"
@@ -21,6 +24,21 @@ import (
 
 func newSource(subj *subject.Subject) *Source {
 	return New(subj, func(string, ...any) {}, func(rules.Rule, results.RuleResult) {})
+}
+
+// testsOf yields the tests of a calibrated source in the order of a scheduler, until it has no more.
+func testsOf(s *Source) iter.Seq[*trial.Test] {
+	s.EndCalibration(true /* isListed */, true /* hasServed */)
+	scheduler := sources.NewScheduler(s.subject.Rotation)
+	return func(yield func(*trial.Test) bool) {
+		for {
+			// The source has no errors.
+			choice, _ := scheduler.Choose([]sources.Source{s}, func(sources.Offer) bool { return true })
+			if choice == nil || !yield(choice.Test) {
+				return
+			}
+		}
+	}
 }
 
 func TestTheShardsDivideTheRules(t *testing.T) {
@@ -75,41 +93,39 @@ func TestARuleThatHasNotBegunIsUntriedOnlyIfItApplies(t *testing.T) {
 }
 
 func TestTheRulesWithASpecialPlaceExist(t *testing.T) {
-	for _, name := range slices.Concat(firstRules, promotedRules) {
+	for _, name := range slices.Concat(firstRules, likelyRules) {
 		if _, exists := rules.Named(name); !exists {
 			t.Errorf("no rule is named %q, want only the names of built-in rules", name)
 		}
 	}
 }
 
-func TestASearchBeginsWithAPowerFailure(t *testing.T) {
-	order := runningOrder(rules.All, true /* runsAll */)
-	if first := rules.All[order[0]].Name; first != "log-survives-power-loss" {
-		t.Errorf("the first rule is %s, want log-survives-power-loss", first)
-	}
-}
-
-func TestASearchRunsEachRuleOnce(t *testing.T) {
-	runs := make([]int, len(rules.All))
-	for _, i := range runningOrder(rules.All, true /* runsAll */) {
-		runs[i]++
-	}
-	for i, rule := range rules.All {
-		if runs[i] != 1 {
-			t.Errorf("the rule %s runs %d times, want once", rule.Name, runs[i])
-		}
-	}
-}
-
-func TestASearchThatHasTimeForHalfOfTheRulesHasAtLeastTwoOfEachTopic(t *testing.T) {
-	begun := make(map[string]int)
-	for _, i := range runningOrder(rules.All, false /* runsAll */)[:len(rules.All)/2] {
-		begun[rules.All[i].Topic]++
-	}
+func TestASearchRunsEachRuleOnceAndItsFirstHalfHasEachTopicAndCrashes(t *testing.T) {
+	subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
+	played := lists.Map(slices.Collect(testsOf(newSource(subj))), (*trial.Test).Rule)
+	firstHalf := played[:len(played)/2]
 	for _, rule := range rules.All {
-		if begun[rule.Topic] < 2 {
-			t.Errorf("got %d rules of the topic %s, want at least 2", begun[rule.Topic], rule.Topic)
+		runs := len(lists.Filter(played, func(name string) bool { return name == rule.Name }))
+		if applies := subj.WhyUntestable(rule) == ""; runs > 1 || applies != (runs == 1) {
+			t.Errorf("the rule %s runs %d times, and applies: %t", rule.Name, runs, applies)
 		}
+		isOfTopic := func(other rules.Rule) bool {
+			return other.Topic == rule.Topic && slices.Contains(firstHalf, other.Name)
+		}
+		if runs > 0 && !slices.ContainsFunc(rules.All, isOfTopic) {
+			t.Errorf("the first half has no rule of the topic %s: %q", rule.Topic, firstHalf)
+		}
+	}
+	if !slices.Contains(played[:5], "log-survives-power-loss") {
+		t.Errorf("the first rules have no power failure: %q", played[:5])
+	}
+}
+
+func TestOnlyRulesThatNeedNoMeasuredTimeAreOfferedDuringTheCalibration(t *testing.T) {
+	offers := newSource(subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)).Offers()
+	early := lists.Filter(rules.All, func(rule rules.Rule) bool { return rule.Early })
+	if len(offers) != len(early) || len(early) == len(rules.All) {
+		t.Errorf("%d rules are offered, want the %d early ones", len(offers), len(early))
 	}
 }
 
@@ -155,16 +171,14 @@ func TestAMissingSnapshotBlamesVaryOnlyIfTheTestHadNoThreshold(t *testing.T) {
 	}
 }
 
-func TestASeriesOfShortSearchesTriesEachRuleBeforeItRepeatsOne(t *testing.T) {
+func TestASeriesOfShortSearchesContinuesWithOtherRules(t *testing.T) {
 	subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
 	subj.Rotation = new(results.Rotation)
 	var tried []string
-	for range 4 {
+	for range 2 {
 		subj.Rotation = subj.Rotation.Next()
 		s := newSource(subj)
-		s.EndCalibration(true /* isListed */, true /* hasServed */)
-		for range 5 {
-			next, _ := s.Next()
+		for _, next := range slices.Collect(testsOf(s))[:3] {
 			if slices.Contains(tried, next.Rule()) {
 				t.Fatalf("%s is repeated after only %q", next.Rule(), tried)
 			}
@@ -183,7 +197,7 @@ func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
 		subj.OnlyRules = []rules.Rule{rule}
 		s := newSource(subj)
 		seeds := make(map[uint64]bool)
-		for next, _ := s.Next(); next != nil; next, _ = s.Next() {
+		for next := range testsOf(s) {
 			result := checkers.Result{Verdict: checkers.Valid}
 			if len(seeds) < undecided {
 				result.Verdict = checkers.Unknown
@@ -204,13 +218,13 @@ func TestARuleWhoseRunIsUndecidedIsPlayedAgainWithOtherSeeds(t *testing.T) {
 }
 
 func TestAScriptThatRunsOutOfPatienceGetsMore(t *testing.T) {
-	for outcome, wantRuns := range map[string]int{evidence.ScriptMissed: MaxAttempts, evidence.ScriptUnfit: 1} {
+	for outcome, wantRuns := range map[string]int{evidence.ScriptMissed: maxAttempts, evidence.ScriptUnfit: 1} {
 		subj := subjecttest.Calibrated(subjecttest.Runner{}, plans.Default(), true /* isDurable */)
 		rule, _ := rules.Named("log-is-repaired")
 		subj.OnlyRules = []rules.Rule{rule}
 		s := newSource(subj)
 		var patience []time.Duration
-		for next, _ := s.Next(); next != nil; next, _ = s.Next() {
+		for next := range testsOf(s) {
 			patience = append(patience, next.Faults.Script.Election)
 			o := subjecttest.Ran(t, "", checkers.Result{Verdict: checkers.Valid})
 			o.Test = *next
