@@ -2,9 +2,11 @@ package cli
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -37,6 +39,9 @@ var fixKeys = slices.Concat(machineKeys, plankey.Names(
 	plankey.System, plankey.SystemFile, plankey.SystemVersion, plankey.NodeBinary, plankey.NodeArgs, plankey.NodeEnv,
 	plankey.Settings, plankey.Image, plankey.Known, plankey.Runs, plankey.Name))
 
+// virtualVariantsTime limits the variants in virtual time, because somebody waits for them after each edit.
+const virtualVariantsTime = time.Minute
+
 // newRerun must be called before the plan runs, because that moves the link runs/latest.
 func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
 	r := rerun{cmd: cmd, plan: plan}
@@ -63,13 +68,40 @@ func newRerun(cmd *cobra.Command, plan harness.Plan) rerun {
 // changedKey returns a key by which a flag or a variable changes the test; "" if there is none.
 func (r rerun) changedKey() string {
 	for _, key := range plankey.All {
-		isSet := r.cmd.Flags().Changed(key.Name) || os.Getenv(variableOf(key.Name)) != ""
 		isRepeated := key == plankey.Schedule && r.hasScheduleOfReport()
-		if isSet && !isRepeated && !slices.Contains(fixKeys, key.Name) {
+		if r.isSet(key) && !isRepeated && !slices.Contains(fixKeys, key.Name) {
 			return key.Name
 		}
 	}
 	return ""
+}
+
+// isSet reports whether a flag or a variable has set a key.
+func (r rerun) isSet(key *plankey.Key) bool {
+	return r.cmd.Flags().Changed(key.Name) || os.Getenv(variableOf(key.Name)) != ""
+}
+
+// smallestPlan returns the plan whose variants follow the repetition. If the failed test has been shrunk, that is the
+// plan of the result, with the keys by which the user tries the fix.
+func (r rerun) smallestPlan() (plan harness.Plan, isShrunk bool) {
+	facts, err := rundir.LoadFacts(r.failed)
+	if err != nil || facts.Shrunk == "" {
+		return r.plan, false
+	}
+	shrunk, err := trial.LoadTest(rundir.Directory(filepath.Join(string(r.failed), facts.Shrunk)))
+	if err != nil {
+		// The user may have removed that run.
+		return r.plan, false
+	}
+	given := maps.Collect(plankey.Values(&r.plan))
+	for key, field := range plankey.Values(&shrunk.Plan) {
+		// Shrinking removes the settings that the failure does not need.
+		isOfFix := slices.Contains(fixKeys, key.Name) && key != plankey.Settings
+		if r.isSet(key) || isOfFix {
+			field.Set(given[key])
+		}
+	}
+	return shrunk.Plan, true
 }
 
 // hasScheduleOfReport reports whether the plan is from a report, and runs the schedule that came with it.
@@ -98,14 +130,21 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 			"run does not show that the bug is gone\n", key)
 		return judgement, report, nil
 	}
-	wanted := regress.VariantsOf(&r.plan, regress.MaxTime)
+	varied, isShrunk := r.smallestPlan()
+	wanted := regress.VariantsOf(&varied, regress.MaxTime)
+	if varied.Cluster == plans.Virtual {
+		wanted.Budget = virtualVariantsTime
+	}
+	if isShrunk {
+		fmt.Fprintln(r.cmd.ErrOrStderr(), "The variants are those of the shrunk test, which are faster.")
+	}
 	if r.plan.Cluster != plans.Virtual {
 		fmt.Fprintln(r.cmd.ErrOrStderr(), "This run did not fail, but the timing of real processes differs in every run.")
 	}
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "The bug may still be there, so up to %d variants with other seeds and times "+
 		"follow; --seed %d runs only this test.\n", wanted.Count, r.plan.Seed)
 	options := search.Options{
-		Plan: r.plan.WithGiven(plankey.Set{}.With(plankey.All...)), Near: true, Tests: wanted.Count, Budget: wanted.Budget,
+		Plan: varied.WithGiven(plankey.Set{}.With(plankey.All...)), Near: true, Tests: wanted.Count, Budget: wanted.Budget,
 	}
 	options.Parallel, _ = r.cmd.Flags().GetInt("parallel") // Without the flag it is 0.
 	setProgress(r.cmd, &options)
@@ -126,6 +165,10 @@ func (r rerun) confirm(judgement *harness.Judgement, report *reports.Run) (*harn
 	counted := regress.TallyOf(search, failure)
 	verdict := counted.Verdict()
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "variants: %s%s\n", verdict.Reason, wanted.Shortfall(search))
+	passes, _ := regress.Passes(search, failure) // The verdict has any doubt.
+	if assurance := recurrence.Assurance(passes); assurance != "" && verdict.Status == harness.StatusValid {
+		fmt.Fprintf(r.cmd.ErrOrStderr(), "so far: %s\n", assurance)
+	}
 	fmt.Fprintf(r.cmd.ErrOrStderr(), "help: if you have not fixed the bug, see %s\n", reports.Troubleshooting)
 	if judgement.Status.Worse(verdict.Status) != judgement.Status {
 		overrule(judgement, report, verdict)

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -57,6 +58,26 @@ func TestThePlanFromAReportGetsVariantsWithItsOwnSchedule(t *testing.T) {
 		again := newRerun(cmd, harness.Plan{Schedule: c.schedule})
 		if got := again.failed != "" && again.changedKey() == ""; err != nil || got != c.want {
 			t.Errorf("%+v: %t, %v", c, got, err)
+		}
+	}
+}
+
+func TestTheVariantsAreThoseOfTheShrunkTestWithTheKeysOfTheFix(t *testing.T) {
+	for shrunk, wantNodes := range map[string]int{"": 5, "../removed": 5, "../small": 3} {
+		runs := t.TempDir()
+		original, small := rundir.Directory(filepath.Join(runs, "original")), rundir.Directory(filepath.Join(runs, "small"))
+		facts := rundir.Facts{Shrunk: shrunk}
+		cmd := newRun(new(harness.Status))
+		err := errors.Join(
+			os.Mkdir(string(original), 0o755), os.Mkdir(string(small), 0o755), facts.Save(original),
+			os.WriteFile(small.Plan(), []byte("nodes: 3\nsystem-version: v1.0.0\n"), 0o644),
+			os.WriteFile(small.Schedule(), []byte("steps: []\n"), 0o644),
+			cmd.ParseFlags([]string{"--system-version=."}),
+		)
+		again := rerun{cmd: cmd, plan: harness.Plan{Nodes: 5, SystemVersion: "."}, failed: original}
+		if got, _ := again.smallestPlan(); err != nil || got.Nodes != wantNodes || got.SystemVersion != "." {
+			t.Errorf("with the shrunk run %q, the variants have %d nodes and the version %q: %v", shrunk, got.Nodes,
+				got.SystemVersion, err)
 		}
 	}
 }

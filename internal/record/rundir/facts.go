@@ -75,6 +75,9 @@ type Facts struct {
 	Failures []Problem `json:"failures,omitempty"`
 	// Conditions are those without which shrinking has tried this test.
 	Conditions []Condition `json:"conditions,omitempty"`
+	// Shrunk is the directory of the smallest run with the same failure, relative to this one. It is empty unless
+	// shrinking has found a smaller test.
+	Shrunk string `json:"shrunk,omitempty" mask:"-"`
 	// Shared has what the tests of a search that failed like this one have in common, the most telling event first.
 	Shared []evidence.SharedEvent `json:"shared,omitempty"`
 	// Origin names the commit that has introduced the failure, with the evidence of its bisection.

@@ -142,7 +142,24 @@ func Run(
 	if err != nil && minimizing.Err() == nil {
 		return &s.result, err
 	}
-	return &s.result, s.recordConditions(s.tryConditions(ctx))
+	return &s.result, errors.Join(s.recordConditions(s.tryConditions(ctx)), s.recordSmallest(rundir.Directory(path)))
+}
+
+// recordSmallest lets the original run name the smallest one, whose variants check a fix sooner.
+func (s *search) recordSmallest(original rundir.Directory) error {
+	facts, err := rundir.LoadFacts(original)
+	if err != nil {
+		return err
+	}
+	from, fromErr := filepath.Abs(string(original))
+	to, toErr := filepath.Abs(filepath.Dir(s.result.Report))
+	facts.Shrunk, err = filepath.Rel(from, to)
+	if err := errors.Join(fromErr, toErr, err); err != nil {
+		return err
+	}
+	// The original may be read-only, as the artifact of a job is. Its own variants then check the fix.
+	_ = facts.Save(original)
+	return nil
 }
 
 // linkLatest points runs/latest, which each trial has moved, to the smallest run that has failed.

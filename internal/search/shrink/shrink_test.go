@@ -55,6 +55,9 @@ func TestASimulatedRunBecomesSmallerAndFailsAgain(t *testing.T) {
 	if result.Checker != "linearizability" || result.BudgetEnded || len(result.After.Steps) > 1 || result.After.TimeLimit > time.Second {
 		t.Errorf("%+v", result)
 	}
+	if facts, err := rundir.LoadFacts(dir); err != nil || filepath.Join(string(dir), facts.Shrunk) != filepath.Dir(result.Report) {
+		t.Errorf("the original run names %q as the shrunk one: %v", facts.Shrunk, err)
+	}
 	if _, err := Run(t.Context(), harness.Runner{IsStandalone: true}, dir, Options{Checker: "exits"}, io.Discard); err == nil {
 		t.Error("shrunk for a checker that had found nothing")
 	}
