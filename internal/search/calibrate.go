@@ -7,6 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"errors"
+	"os"
+
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/nodes/declared"
@@ -14,6 +17,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/results"
+	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/search/coverage"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/followup"
@@ -313,4 +317,23 @@ func longestOutage(history []histories.Event) (longest time.Duration, recovered 
 		}
 	}
 	return longest, fault == nil
+}
+
+// Calibrate measures a system as [Rules] does before its scripts, and runs no other test. It keeps no files, because a
+// search without tests has no verdict that is worth listing.
+func Calibrate(ctx context.Context, runner trial.Runner, o Options) (results.Calibration, error) {
+	scratch, err := os.MkdirTemp(o.Plan.Runs, ".calibration-")
+	if err != nil {
+		return results.Calibration{}, err
+	}
+	defer func() { _ = os.RemoveAll(scratch) }() // The measurements are valid even if files remain.
+	o.Plan.Runs = scratch
+	result, err := RunRules(ctx, runner, o, []rules.Rule{})
+	if err != nil {
+		return results.Calibration{}, err
+	}
+	if result.Calibration == nil {
+		return results.Calibration{}, errors.New(result.Headline)
+	}
+	return *result.Calibration, nil
 }

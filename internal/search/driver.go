@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"slices"
+
 	"github.com/capsize-raft/capsize/internal/search/sources"
 	"github.com/capsize-raft/capsize/internal/search/sources/cells"
 	"github.com/capsize-raft/capsize/internal/search/sources/drawn"
@@ -21,7 +23,7 @@ type driver struct {
 	ledger    *ledger
 	testers   *testers
 	scheduler *sources.Scheduler
-	// runTest runs a test in a goroutine of its own. It is [search.runTest], except in unit tests.
+	// runTest is called in the goroutine of each test. It calls [runner.runInFull], except in unit tests.
 	runTest func(ctx, budget context.Context, t trial.Test) (*trial.Outcome, error)
 	// startTests has the values for which a start test has begun.
 	startTests map[string]bool
@@ -54,7 +56,7 @@ func (d *driver) allSources() []sources.Source {
 func (d *driver) run(ctx, budget context.Context, among ...sources.Source) {
 	isWanted := func(begun int) bool { return d.subject.Tests == 0 || begun < d.subject.Tests }
 	for begun := 0; isWanted(begun) && d.testers.await(budget); {
-		choice := d.chooseDueRule()
+		choice := d.chooseDueRule(among)
 		if choice == nil {
 			choice = d.choose(among...)
 		}
@@ -73,12 +75,15 @@ func (d *driver) run(ctx, budget context.Context, among ...sources.Source) {
 
 // chooseDueRule returns the test of a rule if the waiting rules need about all that is left of the budget, so that a
 // search tries all rules if it can. If they need far more, the other sources keep their turns.
-func (d *driver) chooseDueRule() *sources.Choice {
+func (d *driver) chooseDueRule(among []sources.Source) *sources.Choice {
+	if d.subject.TriesAllRules || !slices.Contains(among, sources.Source(d.rules)) {
+		return nil
+	}
 	// The bounds allow for the error of the estimate.
 	const leastShare, mostShare = 0.7, 1.5
 	atOnce := max(d.testers.least, d.testers.most)
 	share := d.scheduler.TimeFor(d.rules).Seconds() / float64(atOnce) / d.subject.Left().Seconds()
-	if d.subject.TriesAllRules || share < leastShare || share > mostShare {
+	if share < leastShare || share > mostShare {
 		return nil
 	}
 	return d.choose(d.rules)

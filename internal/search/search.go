@@ -479,3 +479,16 @@ func (s *search) conclusion() *conclusion {
 		repeatsFailure: s.options.Near,
 	}
 }
+
+// ReadChanges returns the changes in the program of a search. The result is nil in real time, which records no
+// coverage, and for a program whose source is not in a directory of this machine.
+func ReadChanges(ctx context.Context, described trial.Description, o Options) (*changes.Set, error) {
+	if o.Plan.Cluster != plans.Virtual {
+		return nil, nil
+	}
+	changed, err := changes.Read(ctx, described.Sources, o.Base)
+	if err != nil {
+		return nil, &plans.UsageError{Key: "--base", Value: o.Base, Reason: err.Error()}
+	}
+	return changed, nil
+}
