@@ -90,7 +90,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 			field.Name == "Failures" || field.Name == "GoTest" || field.Name == "JoinErrors" || field.Name == "DirectClients" ||
 			slices.Contains([]string{
 				"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal", "Conditions", "SetupFailed",
-				"Promises", "StatusAdvice", "FormsCluster", "WorkingCopy", "Shared", "Controls", "Changed", "Origin",
+				"Promises", "StatusAdvice", "FormsCluster", "WorkingCopy", "Shared", "Controls", "Changed", "Origin", "Shrunk",
 			}, field.Name)
 		if value.IsZero() != isNew {
 			t.Errorf("%s is %v", field.Name, value)

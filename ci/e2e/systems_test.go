@@ -71,7 +71,7 @@ func detectsALostVote(t *testing.T, tags string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const saved, lost = "persistent(n.state, ready", "persistent(&raftpb.HardState{Term: n.state.Term, Commit: n.state.Commit}, ready"
+	const saved, lost = "persist(n.state, ready", "persist(&raftpb.HardState{Term: n.state.Term, Commit: n.state.Commit}, ready"
 	wrong := strings.Replace(string(correct), saved, lost, 1)
 	if wrong == string(correct) {
 		t.Fatalf("node.go does not contain %q", saved)
