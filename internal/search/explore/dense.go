@@ -65,7 +65,11 @@ func DrawDense(seed uint64, system System, fixed Test) Test {
 	if longest := min(system.MaxLinkDelay, election/linkDelaysPerElection); longest >= time.Millisecond {
 		t.LinkDelay = cmp.Or(t.LinkDelay, d.duration(time.Millisecond, longest))
 	}
+	// The test has neither corruptions nor further groups, but its faults must suit the groups that the system has anyway.
 	system.Checksums = false
+	system.MaxGroups = 0
+	groupDice := newDice(seed, groupsStream)
+	groups := t.drawGroups(groupDice, &system)
 	f := newFaults(d, &system, election, &t)
 	t.Nodes = cmp.Or(t.Nodes, f.denseNodes(focus))
 	t.drawLightClients(d, &system, election)
@@ -73,8 +77,10 @@ func DrawDense(seed uint64, system System, fixed Test) Test {
 	f.lowSettings = system.LowSettings(t.Settings)
 	t.Schedule = schedule.Schedule{Seed: seed, Steps: f.denseLanes(focus)}
 	t.normalizeSchedule()
-	if system.Groups == nil || len(system.Groups(t.Groups, t.Workload).Names) <= 1 {
+	if len(groups.Names) <= 1 {
 		f.addJoins(&t, seed)
+	} else if !system.Leaderless {
+		aimAtGroups(groupDice, t.Schedule.Steps, groups)
 	}
 	return t
 }

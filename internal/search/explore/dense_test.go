@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
@@ -35,6 +36,9 @@ func TestADenseTestHasFarMoreOfItsFocusForEachRequest(t *testing.T) {
 		dense := denseTests(system, focus, Test{})
 		for _, test := range dense {
 			checkValid(t, test, test.TimeLimit)
+			if slices.ContainsFunc(test.Schedule.Steps, func(s schedule.Step) bool { return s.About().ChangesGroup() }) {
+				t.Fatalf("%s: seed %d changes a Raft group, although the system has only one", focus, test.Schedule.Seed)
+			}
 		}
 		if got, usual := perRequest(dense), perRequest(drawn(system, Test{})); got < 5*usual {
 			t.Errorf("%s: %.4f steps for each request, want five times the usual %.4f", focus, got, usual)
