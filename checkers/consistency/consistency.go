@@ -38,6 +38,8 @@ const (
 	StrongSessionReadCommitted     Model = "strong-session-read-committed"
 	StrongSessionSnapshotIsolation Model = "strong-session-snapshot-isolation"
 	StrongSessionSerializable      Model = "strong-session-serializable"
+	StrongReadUncommitted          Model = "strong-read-uncommitted"
+	StrongReadCommitted            Model = "strong-read-committed"
 	StrongSnapshotIsolation        Model = "strong-snapshot-isolation"
 	StrictSerializable             Model = "strict-serializable"
 )
@@ -75,7 +77,9 @@ var implied = map[Model][]Model{
 	StrongSessionReadCommitted:     {ReadCommitted, StrongSessionReadUncommitted},
 	StrongSessionSnapshotIsolation: {SnapshotIsolation, Causal},
 	StrongSessionSerializable:      {Serializable, StrongSessionSnapshotIsolation},
-	StrongSnapshotIsolation:        {StrongSessionSnapshotIsolation},
+	StrongReadUncommitted:          {StrongSessionReadUncommitted},
+	StrongReadCommitted:            {StrongSessionReadCommitted, StrongReadUncommitted},
+	StrongSnapshotIsolation:        {StrongSessionSnapshotIsolation, StrongReadCommitted},
 	StrictSerializable:             {StrongSessionSerializable, StrongSnapshotIsolation},
 
 	Linearizable: {Sequential, Regular},
@@ -90,6 +94,7 @@ var synonyms = map[string]Model{
 	"pl-2+": ConsistentView, "pl-3": Serializable, "conflict-serializable": Serializable,
 	"pl-ss": StrictSerializable, "strong-serializable": StrictSerializable,
 	"strong-session-pl-1": StrongSessionReadUncommitted, "strong-session-pl-2": StrongSessionReadCommitted,
+	"strong-pl-1": StrongReadUncommitted, "strong-pl-2": StrongReadCommitted,
 	"sequential-consistency": Sequential, "linearizability": Linearizable,
 }
 

@@ -286,11 +286,11 @@ func TestEachModelForbidsItsOwnCycles(t *testing.T) {
 		}},
 		{"1 p1 @0-1: append x 1\n 2 p1 @2-3: r x []", []Model{
 			ReadUncommitted, ReadCommitted, MonotonicAtomicView, SnapshotIsolation, RepeatableRead, Serializable,
-			StrongSessionReadUncommitted, StrongSessionReadCommitted,
+			StrongSessionReadUncommitted, StrongSessionReadCommitted, StrongReadCommitted,
 		}},
 		{"1 p1 @0-1: r x [], append y 1\n 2 p2 @0-1: r y [], append x 1\n 3 p1 @2-3: r y []", []Model{
 			ReadUncommitted, ReadCommitted, MonotonicAtomicView, SnapshotIsolation,
-			StrongSessionReadUncommitted, StrongSessionReadCommitted,
+			StrongSessionReadUncommitted, StrongSessionReadCommitted, StrongReadCommitted,
 		}},
 	} {
 		for _, m := range byStrength {

@@ -27,6 +27,7 @@ func (c *check) addOrders() {
 // sort. Otherwise all searches are restricted to the strongly connected components of the whole graph.
 func (c *check) cycles() {
 	c.search(writeCycle, every...)
+	c.searchByUpdates()
 	c.searchByVersions()
 }
 

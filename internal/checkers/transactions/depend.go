@@ -57,7 +57,11 @@ func (c *check) dependList(k int32) {
 	c.findUpdates(k)
 	read := c.readings[:0]
 	for _, at := range c.keys[k].reads {
-		if order.tainted[at] || !c.step(1) {
+		if order.tainted[at] {
+			c.dependAborted(at)
+			continue
+		}
+		if !c.step(1) {
 			continue
 		}
 		seen, t := c.list(at), c.of[at]

@@ -15,7 +15,7 @@ import (
 // decide, because its order leaves fewer choices.
 var searched = [...]Model{
 	StrictSerializable, StrongSnapshotIsolation, StrongSessionSerializable, StrongSessionSnapshotIsolation,
-	Serializable, SnapshotIsolation, Prefix, StrongSessionReadCommitted, ReadCommitted,
+	Serializable, SnapshotIsolation, Prefix, StrongReadCommitted, StrongSessionReadCommitted, ReadCommitted,
 }
 
 // The limits of the search for each model.
@@ -100,7 +100,7 @@ func (c *check) proveByCycles() {
 			return
 		}
 	}
-	for _, m := range [...]Model{ReadUncommitted, StrongSessionReadUncommitted} {
+	for _, m := range [...]Model{ReadUncommitted, StrongSessionReadUncommitted, StrongReadUncommitted} {
 		if !c.violated(m) {
 			c.proven = append(c.proven, m)
 		}

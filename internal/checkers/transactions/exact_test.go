@@ -55,11 +55,11 @@ func repeat(txns []Txn, values int64) {
 	}
 }
 
-// This brute force has no definition of three models, which have tests of their own. Each of them must be proven if the
+// This brute force has no definition of four models, which have tests of their own. Each of them must be proven if the
 // next stronger one holds.
 var nextStronger = map[Model]Model{
 	ReadUncommitted: ReadCommitted, StrongSessionReadUncommitted: StrongSessionReadCommitted,
-	MonotonicAtomicView: SnapshotIsolation,
+	MonotonicAtomicView: SnapshotIsolation, StrongReadUncommitted: StrongReadCommitted,
 }
 
 func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
@@ -77,6 +77,7 @@ func TestEveryModelIsDecidedAsByBruteForce(t *testing.T) {
 		holds[RepeatableRead] = holds[Serializable]
 		holds[ReadCommitted] = readsCommitted(txns, anyOrder)
 		holds[StrongSessionReadCommitted] = readsCommitted(txns, sessionOrder)
+		holds[StrongReadCommitted] = readsCommitted(txns, realtimeOrder)
 		for _, m := range byVisibility {
 			holds[m] = holds[StrongSessionSnapshotIsolation] || visible(txns, m)
 		}
@@ -156,12 +157,26 @@ func TestReadUncommittedIsProvenUnlessAReadMayHideACycleOfWrites(t *testing.T) {
 		"a cycle of reads":        {"1: w x 1, r y 2\n 2: w y 2, r x 1", Valid, true},
 		"a cycle of writes":       {"1: append x 1, append y 1\n 2: append x 2, append y 2\n 3: r x [1 2], r y [2 1]", Invalid, false},
 		"that cycle in reads with an aborted element": {
-			"1: append x 1, append y 1\n 2: append x 2, append y 2\n 3 fail: append x 3\n 4: r x [1 2 3], r y [2 1]", Valid, false,
+			"1: append x 1, append y 1\n 2: append x 2, append y 2\n 3 fail: append x 3\n 4: r x [1 2 3], r y [2 1]", Invalid, false,
+		},
+		"an aborted element without that cycle": {
+			"1: append x 1, append y 1\n 2: append x 2, append y 2\n 3 fail: append x 3\n 4: r x [1 3 2], r y [1 2]", Valid, false,
 		},
 	} {
 		result := Check(parse(t, c.text), Options{Model: ReadUncommitted})
 		if result.Verdict != c.verdict || result.Proven != c.proven {
 			t.Errorf("%s: %+v", name, result)
+		}
+	}
+}
+
+func TestAnUpdateOfAListPrecedesTheAppendsThatNobodyHasRead(t *testing.T) {
+	for text, want := range map[string]Verdict{
+		"1: r x [], append y 1\n 2: r y [], append x 3, append y 2": Invalid,
+		"1: r x [], append y 1\n 2: r y [], append x 3":             Valid,
+	} {
+		if result := Check(parse(t, text), Options{Model: ConsistentView}); result.Verdict != want {
+			t.Errorf("%s: %+v", text, result)
 		}
 	}
 }

@@ -89,6 +89,9 @@ func (c *check) explainStep(s step) string {
 
 // valuesOf returns the values that prove a step.
 func (c *check) valuesOf(s step) string {
+	if proof, exists := c.inferenceOf(s); exists {
+		return fmt.Sprintf("%d, %d", proof.before, proof.after)
+	}
 	switch list := c.keys[s.key].list; {
 	case s.why != none && s.kind == rw, !list && s.kind == rw:
 		return fmt.Sprintf("%d unseen", c.wrote(s.to, s.key))
@@ -121,6 +124,9 @@ func (c *check) explainSuccession(s step) string {
 }
 
 func (c *check) explainListStep(s step) string {
+	if proof, exists := c.inferenceOf(s); exists {
+		return c.explainInference(s, proof)
+	}
 	from, to, key := c.name(s.from), c.name(s.to), c.keys[s.key].name
 	switch s.kind {
 	case wr:

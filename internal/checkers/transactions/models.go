@@ -51,6 +51,9 @@ const (
 	ParallelSnapshotIsolation
 	// ConsistentView, Adya's PL-2+, forbids G-single. Without reads by a predicate that is ParallelSnapshotIsolation.
 	ConsistentView
+	// StrongReadUncommitted and StrongReadCommitted are like the models for sessions, with the order of real time.
+	StrongReadUncommitted
+	StrongReadCommitted
 )
 
 // strength is what a model forbids: cycles up to a shape, which may use the order of processes or of real time.
@@ -99,6 +102,8 @@ var models = [...]struct {
 	Prefix:                         {"prefix", strength{forkCycle, byDependency}},
 	ParallelSnapshotIsolation:      {"parallel-snapshot-isolation", strength{singleCycle, byDependency}},
 	ConsistentView:                 {"consistent-view", strength{singleCycle, byDependency}},
+	StrongReadUncommitted:          {"strong-read-uncommitted", strength{writeCycle, byRealtime}},
+	StrongReadCommitted:            {"strong-read-committed", strength{readCycle, byRealtime}},
 }
 
 // byStrength lists the models, each after those that it implies.
@@ -106,7 +111,7 @@ var byStrength = [...]Model{
 	ReadUncommitted, ReadCommitted, MonotonicAtomicView, ReadAtomic, CausalCerone, Prefix, ConsistentView,
 	ParallelSnapshotIsolation, SnapshotIsolation, RepeatableRead, Serializable,
 	StrongSessionReadUncommitted, StrongSessionReadCommitted, Causal, StrongSessionSnapshotIsolation,
-	StrongSessionSerializable, StrongSnapshotIsolation, StrictSerializable,
+	StrongSessionSerializable, StrongReadUncommitted, StrongReadCommitted, StrongSnapshotIsolation, StrictSerializable,
 }
 
 // Models returns all models, each after those that it implies.

@@ -206,12 +206,14 @@ type check struct {
 	numbering
 	budget
 	graph
-	history   *History
-	txns      []storedTxn // of the history
-	options   Options
-	found     Result
-	ruledOut  []strength // what was found so far
-	proven    []Model
+	history  *History
+	txns     []storedTxn // of the history
+	options  Options
+	found    Result
+	ruledOut []strength // what was found so far
+	proven   []Model
+	// inferred has the edges between appends that the agreed order of their list does not explain.
+	inferred  map[appendOrder]inference
 	gaveUp    bool // A search has reached its limits, or had no memory to begin.
 	lists     []listOrder
 	committed []int32 // It is the result of byReturn, or nil before its first call.
