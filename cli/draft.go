@@ -23,6 +23,8 @@ import (
 
 const schemaLine = "# yaml-language-server: $schema=" + schemaFile
 
+const modelFile = "model.star"
+
 // newSystemFiles returns a system file and what belongs beside it. The file is the general example if the repository
 // describes no server, or if it is tried on a node at once, which its gaps would prevent.
 func newSystemFiles(path, composeFile string, client *clientProgram, trying bool) ([]projectFile, *draft.Draft, error) {
@@ -31,7 +33,7 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 	if err != nil || !info.IsDir() {
 		return nil, nil, harness.InvalidValue("FILE", path, "a file in a directory that exists")
 	}
-	options := draft.Options{Path: path, Compose: composeFile, Header: schemaLine}
+	options := draft.Options{Path: path, Compose: composeFile, Header: schemaLine, Model: modelFile}
 	example := command.MarkedStarter(path, "")
 	if client != nil {
 		options.Client = &draft.Client{Keys: client.keys, Install: client.install}
@@ -58,6 +60,11 @@ func newSystemFiles(path, composeFile string, client *clientProgram, trying bool
 	for _, name := range slices.Sorted(maps.Keys(drafted.Templates)) {
 		created = append(created, projectFile{path: filepath.Join(dir, name), text: []byte(drafted.Templates[name])})
 	}
+	if model := filepath.Join(dir, modelFile); !files.Exists(model) && !trying {
+		text, _ := templates.ReadFile("templates/model.star.tmpl") // It is embedded.
+		next := "if your system is no key-value store, describe its promises here (docs/models.md)"
+		created = append(created, projectFile{path: model, text: text, next: next})
+	}
 	if schema := filepath.Join(dir, schemaFile); !files.Exists(schema) {
 		created = append(created, projectFile{path: schema, text: schemaOf("system")})
 	}
@@ -78,6 +85,10 @@ func loadForTrial(path string) (*command.Spec, error) {
 func describeDraft(out io.Writer, path string, drafted *draft.Draft) {
 	if len(drafted.Notes) > 0 {
 		fmt.Fprintf(out, "\n%s\n", strings.Join(drafted.Notes, "\n"))
+	}
+	if len(drafted.Assumptions) > 0 {
+		fmt.Fprintf(out, "\nThe draft assumes that\n  %s\n",
+			lists.Join(drafted.Assumptions, "\n  ", func(a draft.Assumption) string { return a.Text }))
 	}
 	if len(drafted.Gaps) > 0 {
 		fmt.Fprintf(out, "\nFill in %s, marked with FILL-IN(…):\n  %s\n", words.Plural(len(drafted.Gaps), "gap"),

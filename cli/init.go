@@ -23,7 +23,8 @@ import (
 
 const initHelp = `Create a system file with comments, by default system.yaml, and its schema for
 editors. The file describes how to start a node of your system, and the requests
-of a client. An existing file is never changed.
+of a client. It also creates an example of a model. An existing file is never
+changed.
 
 The file is drafted from the compose file, the proto files and the Go module of
 your repository. What these leave open is marked with FILL-IN, which lists the

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -38,7 +39,8 @@ func testChoices(t *testing.T, choices map[string]choice) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		text := commentOrBlank.ReplaceAllString(drafted.Text, "") + strings.Join(drafted.Notes, "\n") +
+		text := commentOrBlank.ReplaceAllString(drafted.Text, "") +
+			strings.Join(append(guessesOf(drafted), drafted.Notes...), "\n") +
 			strings.Join(commentOrBlank.FindAllString(drafted.Text, -1), "")
 		if !regexp.MustCompile(c.want).MatchString(text) || c.not != "" && regexp.MustCompile(c.not).MatchString(text) {
 			t.Errorf("%s: want %q and not %q in\n%s", name, c.want, c.not, text)
@@ -84,7 +86,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"an ID that no peer lists": {
 			"== compose.yaml\nservices: {a1: {image: a, command: -p a2:70 -i a1}, a2: {image: a, command: -p a1:70 -i a2}}",
-			`confirm-names: .*accepts the names n1`, "",
+			`assume-names: .*accepts the names n1`, "",
 		},
 		"names without a number in a list": {
 			"== compose.yaml\nservices: {kv-a: &n {image: a, environment: {ALL: 'kv-a,kv-b,kv-c'}}, kv-b: *n, kv-c: *n}",
@@ -92,7 +94,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"a name that may be an ordinary word": {
 			"== compose.yaml\nservices: {red: &n {image: a, environment: {FIRST: red}}, blue: *n, green: *n}",
-			`confirm-service-in-first: .*remains in FIRST`, "",
+			`assume-service-in-first: .*remains in FIRST`, "",
 		},
 		"two ports": {nodesWith("image: kv, ports: [80, 81]", ""), `number: FILL-IN\(80 or 81;`, ""},
 		"a port for HTTP beside gRPC": {
@@ -103,7 +105,7 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			"== compose.yaml\nservices: {a1: {image: a, command: -j a2:82}, a2: {image: a, command: -j a1:81}}",
 			`number: FILL-IN\(81 once`, "",
 		},
-		"a port that no peer dials": {nodesWith("image: kv, ports: [80]", ""), `confirm-ports: `, ""},
+		"a port that no peer dials": {nodesWith("image: kv, ports: [80]", ""), `assume-ports: `, ""},
 		"a number that may be no port": {
 			nodesWith(`image: kv, ports: [80], environment: {JSON: '{"size":128}'}`, ""), `client: {number: 80`, "number: 128",
 		},
@@ -112,10 +114,10 @@ func TestTheNodesAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		},
 		"a server that may ignore its volume and its settings": {
 			nodesWith(linked, "") + "== src/demo/Main.hs\nlisten s",
-			`(?s)data: /data\n.*confirm-ports: .*confirm-data: .*/data.*confirm-settings: `, "",
+			`(?s)data: /data\n.*assume-ports: .*assume-data: .*/data.*assume-settings: `, "",
 		},
 		"an image that the repository builds": {
-			nodesWith(built, "") + "== Dockerfile\nFROM kv", `(?s)confirm-build: .*confirm-data: `, "",
+			nodesWith(built, "") + "== Dockerfile\nFROM kv", `(?s)assume-build: .*assume-data: `, "",
 		},
 		"a server beside a foreign image": {
 			nodesWith(linked+", command: -v", "") + module + "var _ net.Conn", `package: FILL-IN`, "",
@@ -159,7 +161,7 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			storeWith("", "", "C code = 2; string error = 3;", "enum C { OK = 0; NO_KEY = 1; }"),
 			`Answer.code\)+}}', means: not-found`, "",
 		},
-		"a server without gRPC": {storeWith("", "", "", "") + "== app.py\n@app.get('/kv')", "confirm-protos", ""},
+		"a server without gRPC": {storeWith("", "", "", "") + "== app.py\n@app.get('/kv')", "assume-protos", ""},
 		"a table":               {storeWith("", "string table = 2;", "", ""), `"table": FILL-IN`, ""},
 		"an error message": {
 			storeWith("", "", "E error = 2;", "message E { int32 n = 1; }"), `(?s)<nil>.*put:.*<nil>`, "",
@@ -168,8 +170,8 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 			storeWith("", "", "S status = 2;", "message S { int32 code = 1; }"), `status.code "FILL-IN`, "",
 		},
 		"a flag of success": {storeWith("", "", "bool ok = 2; bool found = 3;", ""), `Answer.ok}}', means: FILL-IN`, ""},
-		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `confirm-answers: .*apart by leader`, ""},
-		"an unset field":    {storeWith("", "int32 version = 2;", "", ""), `confirm-bodies: .*about version`, ""},
+		"only a leader":     {storeWith("", "", "string leader = 2;", ""), `assume-answers: .*apart by leader`, ""},
+		"an unset field":    {storeWith("", "int32 version = 2;", "", ""), `assume-bodies: .*about version`, ""},
 		"only a stale read": {
 			strings.Replace(storeWith("", "", "", ""), "Get(", "GetLocal(", 1), `confirm-consistency: .*GetLocal`, "",
 		},
@@ -180,9 +182,14 @@ func TestTheRequestsAreWrittenOnlyIfTheyHaveOneReading(t *testing.T) {
 		"reads of an application": {
 			"== a.proto\nsyntax = \"proto3\"; message M { string id = 1; } service A { rpc BatchGetJobs(M) returns (M);" +
 				"rpc GetOrCreate(M) returns (M); rpc MarkRead(M) returns (M); rpc Listen(M) returns (M); }",
-			`reads of docs/application.md are A/BatchGetJobs\)`, "",
+			`reads of docs/application.md are A/BatchGetJobs\n`, "",
 		},
-		"a server with sockets": {storeWith("", "", "", "") + "== kv.cc\nbind(s);", "confirm-protos", ""},
+		"a server with sockets": {storeWith("", "", "", "") + "== kv.cc\nbind(s);", "assume-protos", ""},
+		"one method with an enum": {
+			"== kv.proto\nsyntax = \"proto3\"; service KV { rpc Do(C) returns (C); } enum Op { NONE = 0; READ = 1; SET = 2; }" +
+				"message C { Op op = 1; string key = 2; string value = 3; }",
+			`(?s)get:.*"op": "READ".*put:.*"op": "SET"`, `"op": FILL-IN`,
+		},
 		"one method for all commands": {
 			"== kv.proto\nsyntax = \"proto3\"; service KV { rpc Do(C) returns (C); }\n" +
 				"message C { string op = 1; string key = 2; string value = 3; }",
@@ -199,6 +206,18 @@ func TestFilesAreReadAsTheirToolsReadThem(t *testing.T) {
 		"an empty placeholder": {
 			nodesWith("image: kv, environment: {A: '${TOKEN}', B: '${B:-b}'}", "") + "== .env.example\nTOKEN=\nB=",
 			`A: 'FILL-IN.*\s+B: b\n`, "",
+		},
+		"a directory with variables": {
+			nodesWith(built, "") + "== Dockerfile\nFROM golang:1\nENV APP=kv\nWORKDIR $GOPATH/a\n" +
+				"WORKDIR $GOPATH/src/${APP}\nVOLUME /other",
+			`begins at /go/src/kv\n`, "",
+		},
+		"a directory with a variable of the image": {
+			nodesWith(built, "") + "== Dockerfile\nFROM base\nWORKDIR $HOME/a\nWORKDIR b\nVOLUME /other", "data:", "begins at",
+		},
+		"the address of another service": {
+			nodesWith("image: kv, environment: {PEERS: 's1:70,s2:70,s3:70,arbiter:70'}", "  arbiter: {image: other}\n"),
+			`(?s)confirm-without-arbiter.*never-lead`, "",
 		},
 		"an empty value":   {variable + "== .env\nA=", `A: ''`, ""},
 		"lines of Windows": {variable + "== .env\n# note\r\nA=a\r\nB=b", `A: a\n`, ""},
@@ -222,14 +241,14 @@ func TestADraftMarksThePortsWithTLSAndAsksAboutCertificates(t *testing.T) {
 	testChoices(t, map[string]choice{
 		"secure peers": {
 			with("PEERS: 'https://s1:70,https://s2:70,https://s3:70'"),
-			`(?s)client: {number: 80}.*peer: {number: 70, peer: true, tls: true}.*confirm-tls: `, "",
+			`(?s)client: {number: 80}.*peer: {number: 70, peer: true, tls: true}.*assume-tls: `, "",
 		},
 		"a secure port for clients": {
 			with(peers + "LISTEN: 'https://0.0.0.0:80'"), `client: {number: 80, tls: true}\s+peer: {number: 70, peer: true}`, "",
 		},
-		"only a certificate": {with(peers + "CERT_FILE: /etc/kv"), `confirm-tls: `, "tls: true}"},
-		"TLS is off":         {with(peers + "TLS_ENABLED: 'false'"), "", "confirm-tls|tls: true"},
-		"another server":     {with(peers + "BACKUP: 'https://backup.test:80'"), "", "confirm-tls|tls: true"},
+		"only a certificate": {with(peers + "CERT_FILE: /etc/kv"), `assume-tls: `, "tls: true}"},
+		"TLS is off":         {with(peers + "TLS_ENABLED: 'false'"), "", "assume-tls|tls: true"},
+		"another server":     {with(peers + "BACKUP: 'https://backup.test:80'"), "", "assume-tls|tls: true"},
 	})
 }
 
@@ -248,4 +267,20 @@ func TestClientsDoNotCallTheMethodsOfPeers(t *testing.T) {
 		"a loan":         {with("Other", "int32 term = 1; int64 amount = 2;", ""), both, ""},
 		"a counter":      {with("Other", "uint32 group_id = 1;", "int64 value = 1; uint64 term = 2;"), both, ""},
 	})
+}
+
+func TestALargeServerGetsAShortDraft(t *testing.T) {
+	var flags, methods string
+	for i := range 60 {
+		flags += fmt.Sprintf(" --option-%d value", i)
+		methods += fmt.Sprintf("rpc AddItem%d(M) returns (M); rpc GetItem%[1]d(M) returns (M);", i)
+	}
+	drafted, err := draftOf(t, nodesWith(built+", command: 'serve"+flags+"'", "")+module+"== Dockerfile\nFROM scratch\n"+
+		"== a.proto\nsyntax = \"proto3\"; message M { string id = 1; string error = 2; } service A {"+methods+"}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if lines := strings.Count(drafted.Text, "\n"); lines > maxLines || !strings.Contains(drafted.Text, "--option-59, value]") {
+		t.Errorf("the draft has %d lines:\n%s", lines, drafted.Text)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,6 +104,7 @@ func (w *writer) writeCluster(c *cluster, program *goProgram, api *api) {
 	w.writeVariables(c)
 	w.writeFiles(c, copies)
 	w.writeFormation(c)
+	w.askAboutOthers(c)
 	if w.hasServer {
 		w.assume("settings", "a node takes the members of its cluster from this file, and not from its code")
 	}
@@ -128,10 +130,10 @@ func (w *writer) writePackage(c *cluster, p *goProgram) {
 // confirmServices says which services are the nodes and what is left out, and asks if there is another reading.
 func (w *writer) confirmServices(c *cluster) {
 	if len(c.rivals) > 0 {
-		w.assume("compose-file", "%s has the cluster; otherwise run checker init with %s", c.source, oneOf(c.rivals))
+		w.ask("compose-file", "%s has the cluster; otherwise run checker init with %s", c.source, oneOf(c.rivals))
 	}
 	if doubt := c.project.Doubt(c.nodes); doubt != "" {
-		w.assume("services", "the cluster consists of %s; %s", few(c.Names), doubt)
+		w.ask("services", "the cluster consists of %s; %s", few(c.Names), doubt)
 	}
 	w.note("The nodes come from %s in %s. A run names them and their hosts n1, n2 and so on.", few(c.Names), c.source)
 	others := lists.Filter(c.project.Services, func(s compose.Service) bool { return !slices.Contains(c.Names, s.Name) })
@@ -140,7 +142,7 @@ func (w *writer) confirmServices(c *cluster) {
 	}
 	for _, node := range c.nodes {
 		if needed := node.Needed(others); len(needed) > 0 {
-			w.assume("without-"+needed[0], "the nodes work without %s, which a run does not start", few(needed))
+			w.ask("without-"+needed[0], "the nodes work without %s, which a run does not start", few(needed))
 		}
 		if len(node.Unused) > 0 {
 			w.note("These settings of the services are not used: %s.", lists.And(node.Unused))
@@ -148,6 +150,22 @@ func (w *writer) confirmServices(c *cluster) {
 	}
 	for _, note := range c.project.Notes {
 		w.note("%s", note)
+	}
+}
+
+// askAboutOthers asks about each service that a run does not start, although the nodes still have its address.
+func (w *writer) askAboutOthers(c *cluster) {
+	for _, s := range c.project.Services {
+		for _, host := range s.Hosts {
+			address := regexp.MustCompile(`(^|[^\w.-])` + regexp.QuoteMeta(host) + `($|[^\w.-])`)
+			isLeft := func(own setting) bool { return slices.ContainsFunc(own.texts, address.MatchString) }
+			isAddress := net.ParseIP(host) != nil || c.mentions(host+":")
+			if isAddress && !slices.Contains(c.Names, s.Name) && slices.ContainsFunc(c.settings(), isLeft) {
+				w.ask("without-"+s.Name, "the nodes work without %s, whose address %s they still have", s.Name, host)
+				w.note("The nodes still have the address %s of %s, which a run does not start. If that is a witness that votes, "+
+					"make it a node, and list it under never-lead.", host, s.Name)
+			}
+		}
 	}
 }
 

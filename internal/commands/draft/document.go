@@ -2,6 +2,7 @@ package draft
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -78,4 +79,69 @@ func choose(candidates []string) string {
 		return scalar(candidates[0])
 	}
 	return gap(oneOf(candidates))
+}
+
+// maxLines is the length of a draft that its user still reads. Only the keys themselves can exceed it.
+const maxLines = 60
+
+var (
+	commentLine = lazy.Compile(`(?m)^ *#.*\n`)
+	// blockList matches a key whose value is a list of scalars, one in each line.
+	blockList = lazy.Compile(`(?m)^\w+:\n(  - [^{\n].*\n)+`)
+)
+
+// shortened returns a document that has comments only beside its gaps. If that has too many lines, its lists are
+// joined, and then its longest explanations go too.
+func shortened(text string, lines int) string {
+	sections := strings.SplitAfter(text, "\n\n")
+	for i, section := range sections {
+		sections[i] = strings.TrimSuffix(section, "\n\n")
+		if sections[i] != section {
+			sections[i] += "\n"
+		}
+	}
+	withoutComments := func(section string) string {
+		return commentLine.ReplaceAllStringFunc(section, func(line string) string {
+			if strings.HasPrefix(line, "# model:") {
+				return line
+			}
+			return ""
+		})
+	}
+	length := func() int { return strings.Count(strings.Join(sections, ""), "\n") }
+	for i, section := range sections {
+		if !strings.Contains(section, "FILL-IN(") {
+			sections[i] = withoutComments(section)
+		}
+	}
+	for i := range sections {
+		if length() > lines {
+			sections[i] = blockList.ReplaceAllStringFunc(sections[i], joined)
+		}
+	}
+	for range sections {
+		if length() > lines {
+			comments := lists.Map(sections, func(s string) int { return len(s) - len(withoutComments(s)) })
+			longest := slices.Index(comments, slices.Max(comments))
+			sections[longest] = withoutComments(sections[longest])
+		}
+	}
+	return strings.Join(sections, "")
+}
+
+// joined writes a list of [blockList] in brackets, with several elements in a line.
+func joined(list string) string {
+	const width = 110
+	parts := strings.Split(strings.TrimSuffix(list, "\n"), "\n  - ")
+	lines := []string{parts[0] + " [" + parts[1]}
+	for _, element := range parts[2:] {
+		last := len(lines) - 1
+		if len(lines[last])+len(element) > width {
+			lines[last] += ","
+			lines = append(lines, "  "+element)
+		} else {
+			lines[last] += ", " + element
+		}
+	}
+	return strings.Join(lines, "\n") + "]\n"
 }

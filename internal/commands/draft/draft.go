@@ -2,14 +2,16 @@
 // compose file, in proto files and in go.mod.
 //
 // A value is written only if the repository allows one reading of it. Otherwise it becomes a gap that lists the
-// candidates, and no run accepts a file with a gap. The package only reads files. It starts nothing, and it does not
-// read the environment.
+// candidates, and no run accepts a file with a gap. A guess that checker conform would refute needs no gap. The draft
+// has only what a first verdict needs, and its notes go to the terminal. The package only reads files. It starts
+// nothing, and it does not read the environment.
 package draft
 
 import (
 	"cmp"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
@@ -28,6 +30,8 @@ type Options struct {
 	Compose string
 	// Header is the first line of the file.
 	Header string
+	// Model is the name of a model that the caller writes beside the file. It may be empty.
+	Model string
 	// Client describes a client program that replaces the requests. It may be nil.
 	Client *Client
 }
@@ -50,9 +54,14 @@ type Draft struct {
 	Gaps []string
 	// Notes are sentences about what was assumed or left out.
 	Notes []string
+	// Assumptions has the guesses that checker conform tests, by their subjects.
+	Assumptions []Assumption
 	// Nodes is a number of nodes for which the file is right.
 	Nodes int
 }
+
+// Assumption is a guess on which a draft rests.
+type Assumption struct{ Subject, Text string }
 
 // writer holds a draft while it is written.
 type writer struct {
@@ -99,7 +108,6 @@ func New(options Options) (*Draft, error) {
 	if len(w.Sources) == 0 {
 		return &w.Draft, nil
 	}
-	w.section("The name of the system in reports is that of the repository's directory.")
 	w.line("name: %s", scalar(w.name))
 	if cluster != nil {
 		w.writeCluster(cluster, program, api)
@@ -107,6 +115,9 @@ func New(options Options) (*Draft, error) {
 		w.writeProcess(program)
 	}
 	w.writeClient(api)
+	if options.Model != "" {
+		w.line("# model: %s", scalar(options.Model))
+	}
 	return w.finish(options.Header)
 }
 
@@ -124,13 +135,9 @@ func (w *writer) finish(header string) (*Draft, error) {
 	w.noteSecrets(w.String())
 	var intro document
 	intro.line("%s", header)
-	intro.comment("", "checker init has drafted this system file from %s. Check its guesses, replace each gap, and "+
-		"then test the file with checker conform. All keys are explained in docs/keys.md.", lists.And(w.Sources))
-	for _, note := range w.Notes {
-		intro.line("#")
-		intro.comment("", "%s", note)
-	}
-	w.Text = intro.String() + w.String() + w.questions.String()
+	intro.line("# Replace each gap, and run checker conform, which says what to add next. docs/keys.md explains all keys.")
+	w.Text = intro.String() + shortened(w.String(), maxLines-2-strings.Count(w.questions.String(), "\n")) +
+		w.questions.String()
 	var root yaml.Node
 	if err := yaml.Unmarshal([]byte(w.Text), &root); err != nil {
 		return nil, fmt.Errorf("the draft is not valid YAML, which is a bug in the checker: %w", err)
@@ -139,11 +146,21 @@ func (w *writer) finish(header string) (*Draft, error) {
 	return &w.Draft, nil
 }
 
-// assume adds a gap that asks whether one assumption holds, unless an earlier one has the same subject.
-func (w *writer) assume(subject, format string, args ...any) {
-	key := "\nconfirm-" + plainName(subject) + ":"
+// ask adds a gap that asks whether a guess holds, unless an earlier one has the same subject. It is for a guess with
+// which a run would test something else than the user means, and would not notice that.
+func (w *writer) ask(subject, format string, args ...any) {
+	key := "confirm-" + plainName(subject) + ":"
 	if !strings.Contains(w.questions.String(), key) {
 		w.questions.line("%s %s", key, gap("remove this line if "+fmt.Sprintf(format, args...)))
+	}
+}
+
+// assume records any other guess, unless an earlier one has the same subject.
+func (w *writer) assume(subject, format string, args ...any) {
+	const maxLength = 300
+	subject = plainName(subject)
+	if !slices.ContainsFunc(w.Assumptions, func(a Assumption) bool { return a.Subject == subject }) {
+		w.Assumptions = append(w.Assumptions, Assumption{subject, words.SafeLine(fmt.Sprintf(format, args...), maxLength)})
 	}
 }
 

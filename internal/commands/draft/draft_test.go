@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/datadriven"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // draftOf drafts a system file in a new repository. In the archive, a line "== NAME" begins a file.
@@ -48,7 +50,11 @@ func TestDrafts(t *testing.T) {
 		if d.Cmd == "nodes" {
 			text, _, _ = strings.Cut(text, "\nclient:")
 		}
-		text += fmt.Sprint("\n", question.FindAllString(drafted.Text, -1))
+		text += fmt.Sprint("\n", question.FindAllString(drafted.Text, -1), " ",
+			lists.Map(drafted.Assumptions, func(a Assumption) string { return a.Subject }))
+		if lines := strings.Count(drafted.Text, "\n"); lines > maxLines {
+			t.Errorf("the draft has %d lines:\n%s", lines, drafted.Text)
+		}
 		for name, template := range drafted.Templates {
 			text += "\n== " + name + "\n" + template
 		}
@@ -159,4 +165,8 @@ func FuzzDraft(f *testing.F) {
 			t.Error(err)
 		}
 	})
+}
+
+func guessesOf(d *Draft) []string {
+	return lists.Map(d.Assumptions, func(a Assumption) string { return "assume-" + a.Subject + ": " + a.Text })
 }

@@ -166,6 +166,23 @@ func (f field) usualValue() string {
 	}
 }
 
+var (
+	readValue  = lazy.Compile(`(?i)(^|_)(get|read)$`)
+	writeValue = lazy.Compile(`(?i)(^|_)(put|set|write)$`)
+)
+
+// operationFor returns the only value of an enum of operations that means a write or a read, or else "".
+func (f field) operationFor(isWrite bool) string {
+	fits := readValue
+	if isWrite {
+		fits = writeValue
+	}
+	if names := lists.Filter(f.enumValues(), fits.MatchString); len(names) == 1 && f.top() == f.path {
+		return names[0]
+	}
+	return ""
+}
+
 // body returns the template of a request. The function valueOf gives the JSON of a field, or "" to leave it out.
 func (list fields) body(valueOf func(field) string) string {
 	var names []string

@@ -163,7 +163,7 @@ func (w *writer) writeData(c *cluster, volumes []string) {
 	}
 	lists.Rank(candidates, func(dir string) bool { return isConfigured[dir] }, dataWord.MatchString)
 	w.section("Disk faults reach this directory, and a run starts without data. The candidates come from %s.", c.source)
-	if c.dockerfile.Exists {
+	if c.dockerfile.Exists && !c.dockerfile.HasUnknownDir {
 		w.comment("", "By its Dockerfile, a relative path in the program probably begins at %s", c.absolute("."))
 	}
 	value := choose(candidates)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -101,14 +102,12 @@ func (w *writer) writeGRPC(a *api) {
 		}
 	}
 	used := slices.Concat(a.requests, a.statuses)
-	unused := lists.Filter(a.all, func(m method) bool { return !slices.Contains(used, m) })
-	if len(unused) > 0 {
-		w.section("These methods are not called, and may serve for status, form or members:")
-	}
-	for _, m := range unused[:min(len(unused), maxListed)] {
-		w.comment("", "%s", signature(m))
+	if unused := lists.Filter(a.all, func(m method) bool { return !slices.Contains(used, m) }); len(unused) > 0 {
+		w.note("These methods are not called, and may serve for status, form or members: %s.", namesOfMethods(unused))
 	}
 }
+
+func namesOfMethods(all []method) string { return few(lists.Map(all, protofiles.MethodName)) }
 
 // writeCall writes a request with its rules, which are those for the first of the candidates for its method.
 func (w *writer) writeCall(indent, name string, candidates []method, body string, rules []string) {
@@ -126,7 +125,7 @@ func (w *writer) writeCall(indent, name string, candidates []method, body string
 // a field in an answer mean. Only a value, a flag for a missing key and an error that is a message have one reading.
 func (w *writer) askAboutStore(get, put method) {
 	if weakWord.MatchString(string(get.Name())) {
-		w.assume("consistency", "%s is meant to be linearizable", get.Name())
+		w.ask("consistency", "%s is meant to be linearizable", get.Name())
 	}
 	var unset, unread []string
 	for _, m := range []method{get, put} {
@@ -153,7 +152,14 @@ func (w *writer) askAboutStore(get, put method) {
 // valueFields has the pattern for the fields that get a new value, which only the changes of an application have.
 var valueFields = map[string]*lazy.Regexp{"changes": lazy.Compile(`.`)}
 
-// writeApplication writes the changes and the reads of a system that is no key-value store, as their names suggest.
+// maxDrafted has the number of requests that suffice for a first verdict.
+var maxDrafted = map[string]int{"changes": 2, "reads": 1}
+
+var makingWord = lazy.Compile(`(?i)^(create|add|open|new|put|set|insert|register|enqueue|publish|send|acquire)`)
+
+func isMaker(m method) bool { return makingWord.MatchString(string(m.Name())) }
+
+// writeApplication writes some changes and reads of a system that is no key-value store, as their names suggest.
 func (w *writer) writeApplication(requests []method) {
 	// An identifier is kept if a change returns it without taking it.
 	keepers := make(map[string]method)
@@ -171,11 +177,25 @@ func (w *writer) writeApplication(requests []method) {
 			}
 		}
 	}
+	// The changes that make something come first, because the others need what they have made.
+	slices.SortStableFunc(groups["changes"], func(a, b method) int { return lists.TrueFirst(isMaker(a), isMaker(b)) })
+	var omitted []method
+	for group, all := range groups {
+		count := min(len(all), maxDrafted[group])
+		omitted = append(omitted, all[count:]...)
+		groups[group] = all[:count]
+	}
+	maps.DeleteFunc(keepers, func(_ string, m method) bool { return slices.Contains(omitted, m) })
+	if omitted := lists.Filter(requests, func(m method) bool { return slices.Contains(omitted, m) }); len(omitted) > 0 {
+		w.note("After the first verdict, add these methods to the changes and the reads: %s.", namesOfMethods(omitted))
+	}
 	for _, group := range slices.Sorted(maps.Keys(groups)) {
 		w.line("  %s:", group)
 		for _, m := range groups[group] {
 			body := bodyOf(m, idField, valueFields[group], keepers)
-			w.writeCall("    ", string(m.Name()), []method{m}, body, rulesOfChange(m, "not-leader"))
+			// Only the user knows whether a change that was refused can still take effect.
+			refused := map[string]string{"changes": "unknown", "reads": "not-leader"}[group]
+			w.writeCall("    ", string(m.Name()), []method{m}, body, rulesOfChange(m, refused))
 			kept := lists.Filter(fieldsOf(m.Output()), func(f field) bool { return keepers[f.path] == m })
 			if len(kept) > 0 {
 				w.line("      keep: {%s}", lists.Join(kept, ", ", func(f field) string { return f.path + ": " + f.path }))
@@ -184,7 +204,6 @@ func (w *writer) writeApplication(requests []method) {
 		w.assume(group, "the %s of docs/application.md are %s", group, few(lists.Map(groups[group], protofiles.MethodName)))
 	}
 	w.assume("bodies", "the server accepts the bodies of these requests")
-	w.assume("refusals", "a refused change never takes effect")
 }
 
 // bodyOf returns the template of a request, in which the fields with such names get the key and a new value. The
@@ -194,6 +213,8 @@ func bodyOf(m method, key, value *lazy.Regexp, keepers map[string]method) string
 		switch {
 		case keepers[f.path] != nil:
 			return fmt.Sprintf("{{json (.Kept %q)}}", f.path)
+		case key == keyField && f.operationFor(value != nil) != "":
+			return strconv.Quote(f.operationFor(value != nil))
 		case f.usualValue() != "" || f.Kind() == protoreflect.BoolKind || f.Enum() != nil:
 			return f.usualValue()
 		case f.is(key):

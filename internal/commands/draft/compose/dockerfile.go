@@ -1,7 +1,10 @@
 package compose
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
+	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -21,11 +24,16 @@ type Dockerfile struct {
 	entrypoint, command []string
 	// GoBuilds has the words of the instructions that compile Go, in any stage.
 	GoBuilds []string
+	// variables has the values of ENV and ARG.
+	variables map[string]string
+	// HasUnknownDir is true if the working directory depends on a variable of the base image.
+	HasUnknownDir bool
 }
 
 var (
 	continuation = lazy.Compile(`\\[ \t]*\r?\n`)
 	argument     = lazy.Compile(`[^\s\[\]",]+`)
+	goImage      = lazy.Compile(`(^|/)golang(:|@|$)`)
 	goBuild      = lazy.Compile(`\bgo (build|install)\b`)
 )
 
@@ -50,6 +58,7 @@ func ParseDockerfile(text, target string) Dockerfile {
 			base.GoBuilds = d.GoBuilds
 			d = base
 			d.Exists = true
+			d.variables = variablesOf(args, base.variables)
 			stage = args[len(args)-1]
 		case "EXPOSE":
 			for _, port := range args {
@@ -61,8 +70,10 @@ func ParseDockerfile(text, target string) Dockerfile {
 			d.CopiesContext = d.CopiesContext || path.Clean(args[0]) == "."
 		case "VOLUME":
 			d.Volumes = append(d.Volumes, args...)
+		case "ENV", "ARG":
+			d.define(args)
 		case "WORKDIR":
-			d.WorkingDir = Absolute(d.WorkingDir, args[0])
+			d.changeDirectory(d.expand(args[0]))
 		case "ENTRYPOINT":
 			d.entrypoint = wordsOf(line)
 		case "CMD":
@@ -74,6 +85,42 @@ func ParseDockerfile(text, target string) Dockerfile {
 		}
 	}
 	return d
+}
+
+// variablesOf returns the variables with which a stage begins, given the words of its FROM.
+func variablesOf(from []string, inherited map[string]string) map[string]string {
+	all := make(map[string]string)
+	if slices.ContainsFunc(from, goImage.MatchString) {
+		all["GOPATH"] = "/go"
+	}
+	maps.Copy(all, inherited)
+	return all
+}
+
+// define reads the words of ENV or ARG.
+func (d *Dockerfile) define(words []string) {
+	if len(words) == 2 && !strings.Contains(words[0], "=") || len(words) == 2 && strings.HasSuffix(words[0], "=") {
+		words = []string{strings.TrimSuffix(words[0], "=") + "=" + words[1]}
+	}
+	for _, word := range words {
+		if name, value, _ := strings.Cut(word, "="); value != "" && d.variables != nil {
+			d.variables[name] = d.expand(value)
+		}
+	}
+}
+
+// expand replaces the variables whose values are known.
+func (d *Dockerfile) expand(text string) string {
+	return os.Expand(text, func(name string) string { return cmp.Or(d.variables[name], "$"+name) })
+}
+
+// changeDirectory leaves the directory empty if it depends on a variable of the base image.
+func (d *Dockerfile) changeDirectory(dir string) {
+	d.HasUnknownDir = strings.Contains(dir, "$") || d.HasUnknownDir && !path.IsAbs(dir)
+	d.WorkingDir = Absolute(d.WorkingDir, dir)
+	if d.HasUnknownDir {
+		d.WorkingDir = ""
+	}
 }
 
 // wordsOf returns the command line of an instruction, which is a list in JSON or a text for the shell.
