@@ -36,6 +36,7 @@ require (
 	github.com/tidwall/btree v1.8.2
 	github.com/valyala/fasthttp v1.81.0
 	github.com/yuin/goldmark/v2 v2.2.1
+	go.starlark.net v0.0.0-20261021141710-4f4267fb140d
 	go.yaml.in/yaml/v4 v4.0.0
 	golang.org/x/arch v0.34.0
 	golang.org/x/crypto v0.62.0

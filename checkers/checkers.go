@@ -189,6 +189,9 @@ type Result struct {
 	// Defect describes a bug of the checker itself: it has panicked, or an independent method accepts operations
 	// that it rejected. The verdict is unknown then, and the run counts as a failure of the harness.
 	Defect string `json:"defect,omitempty"`
+	// Mistake describes what the check has shown to be wrong with the user's setup, such as an error in a model. A
+	// violation of the same result then does not count in a run.
+	Mistake string `json:"mistake,omitempty"`
 	// Timed is set if the checker demands that something happens in time, so that an overloaded machine can cause its
 	// violation. A checker says so with a method Timed() bool. It is not set if a wrong answer or a crash counts.
 	Timed bool `json:"timed,omitempty"`

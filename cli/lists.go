@@ -45,6 +45,7 @@ var aboutWorkloads = map[string]string{
 	"local-reads":           "Clients use registers, and read a node's local state, which must be current.",
 	"lock":                  "Clients acquire a lock, and write what it protects only while they hold it.",
 	"members-register":      "Clients use registers, and switch to another node when their node is removed.",
+	"model":                 "Clients send the requests that the system file's model chooses and judges.",
 	"pairs":                 "Clients read back the changes that the system file lists.",
 	"plain-lock":            "Clients acquire, renew and release the locks of a system file.",
 	"pn-counter":            "Clients add to and subtract from an eventually consistent counter of Maelstrom's nodes.",

@@ -129,6 +129,10 @@ func checkersPage(t *testing.T) map[string]any {
 	t.Helper()
 	var workloads []workloadEntry
 	for _, name := range harness.Workloads() {
+		if name == "model" { // It cannot be made without a model.
+			workloads = append(workloads, workloadEntry{name, aboutWorkloads[name], []string{name}})
+			continue
+		}
 		workload, err := load.Workloads[name](load.Options{Nodes: []string{"n1"}, Keys: 5, OpsPerKey: 120})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)

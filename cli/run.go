@@ -22,10 +22,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
-	"github.com/capsize-raft/capsize/internal/run/marks"
 	"github.com/capsize-raft/capsize/internal/search/followup"
 	"github.com/capsize-raft/capsize/reports"
-	"github.com/capsize-raft/capsize/systems"
 )
 
 func newRun(status *harness.Status) *cobra.Command {
@@ -165,6 +163,8 @@ draft, and pass it with --mapping.`,
 		"lease of a lock in a history FILE, such as 2s; the value unknown checks only the lock's fencing tokens")
 	cmd.Flags().StringVar(&options.Mapping, "mapping", "",
 		"file with the meanings of operations and fields in a history FILE")
+	cmd.Flags().StringVar(&options.Model, "model", "",
+		"file with a model in Starlark, which alone judges the history; a run keeps its saved verdict")
 	cmd.Flags().DurationVar(&options.CheckTimeout, "check-timeout", 0,
 		"time limit of the checkers (default: the run's limit, or 1m)")
 	cmd.Flags().StringVar(&memory, "check-memory", "",
@@ -319,7 +319,7 @@ func printReport[R reports.Tested](cmd *cobra.Command, result R) error {
 // suggestNext returns the command to try after a valid run, with its purpose as a comment.
 func suggestNext(plan *harness.Plan) string {
 	next, purpose := self.Command()+" rules", "a short test for each rule of Raft"
-	if !marks.In(plan.DefaultWorkload(), systems.Queues{}).CanFind() { // no rule applies
+	if !harness.HasRules(*plan) {
 		next, purpose = self.Command()+" explore", "many different runs"
 	}
 	if plan.SystemFile != "" {

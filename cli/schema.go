@@ -119,12 +119,14 @@ func withEnv(s *schema.Schema, _ func(reflect.Type) *schema.Schema) {
 	env.AdditionalProperties = schema.Text()
 }
 
-// refineSystem also allows a single consistency model instead of a list.
+// refineSystem also allows a single consistency model instead of a list, and the name of a file as the model.
 func refineSystem(s *schema.Schema, of func(reflect.Type) *schema.Schema) {
 	withEnv(s, of)
 	models := s.Properties["consistency"]
 	models.Type = append(models.Type, "string")
 	models.Examples = consistency.Names()
+	model := s.Properties["model"]
+	*model = schema.Schema{Description: model.Description, Type: []string{"string", "object"}}
 }
 
 // withKeep adds the key of the request that acquires a plain lock.

@@ -25,6 +25,8 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/base/yamlfile"
 	"github.com/capsize-raft/capsize/internal/plans"
+	"github.com/capsize-raft/capsize/internal/plans/plankey"
+	"github.com/capsize-raft/capsize/internal/systems/command"
 )
 
 //go:embed templates/*.tmpl
@@ -38,6 +40,7 @@ type workflow struct {
 	WorkingCopy     string // the source of a built-in system, relative to that root
 	Simulates       bool   // it runs in virtual time
 	IsSupervised    bool   // it needs the supervisor for that, and so privileges that the job may lack
+	LacksRules      bool   // no rule of Raft can apply to it
 	Stage           string // on GitLab
 }
 
@@ -118,6 +121,7 @@ func (w workflow) files() (list []projectFile, err error) {
 	}
 	if !w.Simulates && w.WorkingCopy == "" {
 		w.Simulates, w.IsSupervised = canSimulate(filepath.Join(root, w.System))
+		w.LacksRules = lacksRules(filepath.Join(root, w.System))
 	}
 	const included = ".gitlab/capsize.yml"
 	switch own := filepath.Join(root, ".gitlab-ci.yml"); {
@@ -188,4 +192,15 @@ func testStage(pipeline string) string {
 		return "test"
 	}
 	return stages[len(stages)-1] // no other stage waits for it
+}
+
+// lacksRules reports whether a system file is complete, but allows no rule. A draft may still get what they need.
+func lacksRules(path string) bool {
+	if _, err := command.Load(path); err != nil {
+		return false
+	}
+	plan := harness.DefaultPlan()
+	plan.System = plankey.SystemOfFile
+	plan.SystemFile = path
+	return !harness.HasRules(plan)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/internal/deploy"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/systems/command"
 	"github.com/capsize-raft/capsize/nemesis"
 	"github.com/capsize-raft/capsize/systems"
@@ -51,9 +52,12 @@ func (o RunOptions) Deploy(ctx context.Context, plan Plan, use func(Deployed) er
 		if err != nil {
 			return err
 		}
+		isDescribed := func(w workloads.Workload) bool {
+			return workloads.FitsByName(w, client) || w.Name() == declared.Model
+		}
 		claims := Claims{
 			File: p.system.file, Model: p.model(), Groups: p.system.groups,
-			Workloads: p.fitting(func(w workloads.Workload) bool { return workloads.FitsByName(w, client) }),
+			Workloads: p.fitting(isDescribed),
 			IsDurable: p.claimsDurability(), Deletes: p.canDelete(), Swapless: p.isSwapless(),
 		}
 		return use(Deployed{d, claims, r})

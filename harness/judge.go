@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/capsize-raft/capsize/checkers"
@@ -100,7 +101,7 @@ func (p *resolvedPlan) judgeOptions(dir Directory, facts *rundir.Facts) (o verdi
 		Traits:   p.declaredTraits(),
 		Declared: p.declared(), Known: p.knownFindings(), HasSystemFile: p.HasSystemFile(),
 	}
-	o.Workload = append(o.Workload, p.lockCheckers()...)
+	o.Workload = slices.Concat(o.Workload, p.lockCheckers(), p.availabilityCheckers())
 	o.RecoveryLimit += p.startAllowance()
 	o.QuorumServes.Elections = p.electionLimits()
 	if o.QuorumServes.Bound > 0 {

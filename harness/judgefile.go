@@ -19,6 +19,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/histories/files"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/reports"
@@ -33,7 +34,9 @@ type FileOptions struct {
 	NegativeBalances bool
 	Total            string // the sum of a bank's balances, an integer; empty: that of its first read
 	// Lease is how long a lock is granted for, such as "2s". With "unknown", only its fencing tokens are checked.
-	Lease   string
+	Lease string
+	// Model is the path of a model in Starlark, which replaces the checkers of the workload. It may be empty.
+	Model   string
 	Mapping string // the path of a [reading.Mapping] in YAML; empty: none
 	// The limits of the checkers, as in a [Plan]; 0: the default. The history itself must fit into CheckMemory, too.
 	CheckTimeout time.Duration
@@ -41,6 +44,9 @@ type FileOptions struct {
 	// RequireComplete and AllowIncomplete stand for the values true and false of RequireComplete in a [Plan]. If both are
 	// set, RequireComplete wins.
 	RequireComplete, AllowIncomplete bool
+
+	// isOfRun is true if the file is the history of a run directory.
+	isOfRun bool
 }
 
 // JudgeFile judges a history in a file, as [FileOptions.Judge] does, with a workload or without.
@@ -75,8 +81,15 @@ func (o FileOptions) judge(ctx context.Context, path string, maxEvents int) (*Ju
 }
 
 // JudgeRun is [Judge] with the limits of the options instead of those of the run's plan. The plan decides the rest, so
-// other options are an error.
+// other options are an error. With a model, only that judges the history, and the run keeps its saved verdict.
 func (o FileOptions) JudgeRun(ctx context.Context, dir Directory) (*Judgement, *reports.Run, error) {
+	if o.Model != "" {
+		if _, err := rundir.PlanOf(dir); err != nil {
+			return nil, nil, err
+		}
+		o.isOfRun = true
+		return o.Judge(ctx, dir.History())
+	}
 	onlyLimits := FileOptions{
 		CheckTimeout: o.CheckTimeout, CheckMemory: o.CheckMemory,
 		RequireComplete: o.RequireComplete, AllowIncomplete: o.AllowIncomplete,
@@ -139,6 +152,10 @@ func (o FileOptions) open(ctx context.Context, path string, maxEvents int) (*his
 	if options.Mapping, err = readMapping(o.Mapping); err != nil {
 		return nil, invalid("--mapping", o.Mapping, err.Error())
 	}
+	if options.Model, err = o.compileModel(); err != nil {
+		return nil, err
+	}
+	options.IsOfRun = o.isOfRun
 	h, err := historyfile.Open(ctx, path, options)
 	return h, asUsageError(err)
 }
@@ -169,9 +186,9 @@ func (o FileOptions) command(path, workload string) string {
 	fmt.Fprintf(&command, "%s check %s", self.Command(), rundir.ShellPath(path))
 	for _, flag := range []struct{ name, value string }{
 		{"workload", workload}, {"consistency", o.Consistency}, {"initial", o.Initial}, {"total", o.Total},
-		{"lease", o.Lease}, {"mapping", o.Mapping},
+		{"lease", o.Lease}, {"mapping", o.Mapping}, {"model", o.Model},
 	} {
-		if flag.value != "" {
+		if flag.value != "" && flag.value != declared.Model {
 			command.WriteString(" --" + flag.name + " " + words.Shell(flag.value))
 		}
 	}

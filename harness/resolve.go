@@ -104,7 +104,7 @@ func KeepSystemFile(p *Plan) {
 	if file := systemFileOf(p); file != nil {
 		spec := file.spec
 		p.KeepFile(plans.File{
-			Path: p.SystemFile, Workload: spec.MainWorkload(), ReadyLimit: spec.ReadyLimit,
+			Path: p.SystemFile, Workload: spec.DefaultWorkload(), ReadyLimit: spec.ReadyLimit,
 			HasDurableReads: spec.Data != "" && len(spec.Client.Reads) > 0, Parsed: file,
 		})
 	}

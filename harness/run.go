@@ -108,6 +108,9 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err 
 	if err == nil {
 		result, err = o.controlGuesses(ctx, given, result)
 	}
+	if err == nil {
+		result, err = o.controlModel(ctx, given, result)
+	}
 	result.HasNewLimits = isRepeated
 	return result, err
 }

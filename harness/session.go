@@ -33,6 +33,8 @@ type Session struct {
 	commits sync.Map
 	// workingCopies has the [workcopy.State] of each directory with a system's source.
 	workingCopies sync.Map
+	// agreeing is the set of the models that have accepted a control without faults.
+	agreeing sync.Map
 }
 
 // NewSearchSession returns a session whose local nodes also share one agent, and whose hosts all get the files as the

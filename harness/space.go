@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/virtual/libraries"
+	"github.com/capsize-raft/capsize/internal/workloads/application"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/register"
@@ -101,7 +102,10 @@ func (p *resolvedPlan) space() (explore.System, error) {
 		s.Workloads = lists.Map(p.fitting(func(w workloads.Workload) bool {
 			_, unpromised := p.modelFor(w.Name())
 			demandsMore := unpromised != nil || w.Name() == register.LocalReads
-			return workloads.Fits(w, client) == nil && !demandsMore
+			// Without reads, the workload application checks nothing that a model does not.
+			own, isApplication := w.(*application.Workload)
+			isWeaker := isApplication && !own.HasReads() && p.system.file.Model != nil
+			return workloads.Fits(w, client) == nil && !demandsMore && !isWeaker
 		}), workloads.Workload.Name)
 	}
 	return s, nil

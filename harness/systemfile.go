@@ -17,7 +17,8 @@ func (p *resolvedPlan) validateSystemFile() error {
 		return nil
 	}
 	spec := p.system.file
-	if err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds()); err != nil {
+	err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds(), p.checkModel())
+	if err != nil {
 		return invalid("system-file", p.SystemFile, err.Error())
 	}
 	return nil

@@ -11,6 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/capsize-raft/capsize/checkers"
+	"github.com/capsize-raft/capsize/internal/checkers/statistics"
+
 	"github.com/capsize-raft/capsize/clusters"
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
@@ -326,6 +329,18 @@ const (
 // topology is the setting that says which neighbours a node of a broadcast has.
 const topology = "topology"
 
+// availability is the setting with the share of the operations that must succeed, even during faults.
+const availability = "availability"
+
+// availabilityCheckers returns the checker of that setting, if the plan has it.
+func (p *resolvedPlan) availabilityCheckers() []checkers.Checker {
+	least, isSet := statistics.ParseShare(lastSetting(&p.Plan, availability))
+	if !isSet || !p.system.isExercise {
+		return nil
+	}
+	return []checkers.Checker{statistics.Share{Least: least}}
+}
+
 func maelstromSettings(p *Plan) (map[string][]string, error) {
 	booleans := []string{"false", "true"}
 	values := map[string][]string{isDurable: booleans, hasStatus: booleans}
@@ -335,6 +350,11 @@ func maelstromSettings(p *Plan) (map[string][]string, error) {
 			values[topology] = maelstrom.Topologies()
 		case name == topology:
 			return nil, InvalidValue("settings", setting, "one of the topologies "+strings.Join(maelstrom.Topologies(), ", "))
+		case name == availability:
+			if _, isValid := statistics.ParseShare(value); !isValid {
+				return nil, InvalidValue("settings", setting, "total, or a share of the operations such as 0.95")
+			}
+			values[availability] = []string{value}
 		case !slices.Contains(booleans, value):
 			return nil, InvalidValue("settings", setting, isDurable+"=true, "+hasStatus+"=true or "+topology+"=NAME")
 		}

@@ -31,6 +31,7 @@ func (p *resolvedPlan) loadOptions() load.Options {
 		LoadOptions: p.LoadOptions, Nodes: p.NodeNames(), Swapless: p.isSwapless(), Placement: p.placement(),
 		Watch: p.watchOptions(), Queue: queue.Options{Drained: queues.Drained, Keys: queues.Keys},
 		Requests: p.system.file.OwnRequests(), Lock: p.system.file.Locks(),
+		Model: p.system.file.ModelSource(), ModelRequests: p.system.file.ModelRequests(),
 	}
 }
 

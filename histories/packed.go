@@ -126,6 +126,8 @@ func (p *Packer) value(b []byte, v *Value) []byte {
 			m := &(*v.micros)[i]
 			b = binary.AppendUvarint(p.value(p.name(p.name(b, m.F), m.Key), &m.Value), uint64(m.Revision))
 		}
+	case exchange:
+		b = append(binary.AppendUvarint(b, uint64(len(v.exchangeText()))), v.exchangeText()...)
 	}
 	return b
 }
@@ -251,5 +253,7 @@ func (u *unpacker) value(v *Value) {
 			u.value(&m.Value)
 			m.Revision = u.number()
 		}
+	case exchange:
+		*v = exchangeIn(u.text())
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
-// Value is the argument or the result of an operation: nothing, an integer, a list of integers, or a
-// list of micro-operations. An integer may stand for a text: see [Word]. The zero Value is nothing, written null: the
-// value of a register that was never written, the argument of a read. A compare-and-swap has the list [old, new], a
-// transaction its micro-operations.
+// Value is the argument or the result of an operation: nothing, an integer, a list of integers, a list of
+// micro-operations, or an [Exchange]. An integer may stand for a text: see [Word]. The zero Value is nothing, written
+// null: the value of a register that was never written, the argument of a read. A compare-and-swap has the list
+// [old, new], a transaction its micro-operations.
 type Value struct {
 	kind   valueKind
 	n      int64
@@ -29,6 +29,7 @@ const (
 	integer
 	integers
 	micros
+	exchange
 )
 
 // Nil is the Value nothing.
@@ -90,7 +91,7 @@ func (v Value) Equal(w Value) bool {
 	if v.kind != w.kind || v.n != w.n || !slices.Equal(v.list, w.list) {
 		return false
 	}
-	return v.kind != micros || slices.EqualFunc(*v.micros, *w.micros, Micro.Equal)
+	return v.micros == nil || slices.EqualFunc(*v.micros, *w.micros, Micro.Equal)
 }
 
 // String returns v as in a history file: null, 17, [17,18] or [["w","k1",17]].
@@ -109,6 +110,8 @@ func (v *Value) UnmarshalJSON(data []byte) error {
 		var list []Micro
 		err = json.Unmarshal(data, &list)
 		*v = Micros(list...)
+	case len(data) > 0 && data[0] == '{':
+		*v, err = parseExchange(data)
 	case len(data) > 0 && data[0] == '[':
 		var list []element
 		err = json.Unmarshal(data, &list)
@@ -165,6 +168,8 @@ func (v Value) appendJSON(b []byte) []byte {
 			b = m.appendJSON(b)
 		}
 		return append(b, ']')
+	case exchange:
+		return append(b, v.exchangeText()...)
 	default:
 		return append(b, "null"...)
 	}
@@ -212,8 +217,8 @@ func (m *Micro) UnmarshalJSON(data []byte) error {
 			return fmt.Errorf("micro-operation %.100s: %w", data, err)
 		}
 	}
-	if m.Value.kind == micros {
-		return fmt.Errorf("micro-operation %.100s: its value contains micro-operations", data)
+	if m.Value.micros != nil {
+		return fmt.Errorf("micro-operation %.100s: its value contains micro-operations or an object", data)
 	}
 	return nil
 }

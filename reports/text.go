@@ -14,6 +14,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/judge/story"
 	"github.com/capsize-raft/capsize/internal/judge/verdict"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/results"
 )
@@ -147,7 +148,10 @@ func (t *terminal) failure(number int, f results.Failure) {
 		t.line("\n%s\n", verbatim(crash.shortened().text()))
 	}
 	steps := run.failureStory().Steps
-	if len(steps) == 0 || len(checkers.Conflicts(run.provingResults()...)) == 0 { // else the story says the same
+	// The story tells a conflict between operations too, but not the reason of a model.
+	isOfModel := func(r checkers.Result) bool { return r.Checker == declared.Model }
+	proving := run.provingResults()
+	if len(steps) == 0 || len(checkers.Conflicts(proving...)) == 0 || slices.ContainsFunc(proving, isOfModel) {
 		t.sentences("what", crash.withoutQuote(f.Headline))
 	}
 	t.explanation(run, steps)

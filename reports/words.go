@@ -15,6 +15,9 @@ func clock(d time.Duration) string { return fmt.Sprintf("%.3f s", d.Seconds()) }
 
 // describe returns a short form of an operation: "write 5", "read → 5", "cas 5 → 6".
 func describe(op histories.Operation) string {
+	if x, is := op.Exchange(); is {
+		return short(x.String(), 160)
+	}
 	if text := steps(op); text != "" {
 		if _, asked := op.Input.Micros(); !asked && !op.Input.IsNil() { // such as a range, whose result is steps
 			text = op.F + " " + op.Input.String() + " → " + text

@@ -135,6 +135,9 @@ func TestThePageOnClientProgramsHasEveryOperationAsAProgramGetsIt(t *testing.T) 
 		shown[w.Name()] = append(shown[w.Name()], histories.Operations(history)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(load.Workloads)) {
+		if name == "model" { // It sends the requests of an application, and cannot be made without them.
+			continue
+		}
 		w := newWorkload(t, name)
 		if _, is := w.(*register.Workload); is {
 			name = register.Usual

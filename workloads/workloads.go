@@ -102,6 +102,17 @@ func (s Step) Until() (until time.Duration, does bool) { return s.until, s.until
 // Ends reports whether the thread ends.
 func (s Step) Ends() bool { return !s.perform && !s.waits && s.until <= 0 }
 
+// Marking has the operations with which the script of a rule writes a value to a new key, and looks for its effect. The
+// checkers of the workload judge the answers.
+type Marking struct {
+	Write func(key string, value int64) Op
+	Read  func(key string) Op
+	// ReadChanges is true if Read goes through the log, as a dequeue does, so that no rule about reads can be tested.
+	ReadChanges bool
+	// IsBlind is true if Read cannot show the effect, or if that may end during a script.
+	IsBlind bool
+}
+
 // Promiser is implemented by workloads whose histories can be judged at several consistency models.
 type Promiser interface {
 	// Promise sets the model that the system promises. Without it, the workload requires the strictest one. An error

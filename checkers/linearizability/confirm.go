@@ -45,20 +45,26 @@ const (
 // confirmation is the progress of Porcupine through the accepted keys of one history.
 type confirmation struct {
 	scope
-	steps      int64  // The next key may use half of these steps, besides its own.
-	keys       int    // Porcupine has found an order for this many whole keys.
-	beginnings int    // It has found an order for the beginnings of this many further keys.
-	defect     string // This names the first key that Porcupine has rejected.
+	model         porcupine.Model
+	isOfRegisters bool
+	steps         int64  // The next key may use half of these steps, besides its own.
+	keys          int    // Porcupine has found an order for this many whole keys.
+	beginnings    int    // It has found an order for the beginnings of this many further keys.
+	defect        string // This names the first key that Porcupine has rejected.
 }
 
 func (c *Checker) newConfirmation() *confirmation {
+	p := &confirmation{scope: defaultScope, model: c.Model, isOfRegisters: c.Refusal == nil, steps: initialSteps}
 	if c.Limits.RequireComplete {
-		return &confirmation{scope: completeScope, steps: initialSteps}
+		p.scope = completeScope
 	}
-	return &confirmation{scope: defaultScope, steps: initialSteps}
+	if p.isOfRegisters {
+		p.model = models.Register()
+	}
+	return p
 }
 
-// confirm gives Porcupine the registers that the fast methods have accepted, or a sample of a large history.
+// confirm gives Porcupine the keys that the other methods have accepted, or a sample of a large history.
 func (c *Checker) confirm(ctx context.Context, keys []*key) *confirmation {
 	p := c.newConfirmation()
 	stride := 1
@@ -67,10 +73,14 @@ func (c *Checker) confirm(ctx context.Context, keys []*key) *confirmation {
 	}
 	for i := 0; i < len(keys); i += stride {
 		k := keys[i]
-		if !k.decided.acceptsRegister() {
+		operations := k.operations
+		switch {
+		case c.Refusal != nil && k.decided.outcome == search.Linearizable:
+			// An order without an indeterminate operation is a proof too, and each of them can double Porcupine's search.
+			operations = lists.Filter(operations, func(op histories.Operation) bool { return !k.decided.omitted[op.Invoked] })
+		case !k.decided.acceptsRegister():
 			continue
 		}
-		operations := k.operations
 		isCut := len(operations) > p.keyOperations
 		if isCut {
 			operations = prefixUntil(operations, operations[p.keyOperations].Invoked-1)
@@ -106,7 +116,10 @@ func (p *confirmation) check(ctx context.Context, name string, operations []hist
 	}
 	// An operation with an unknown result may have had no effect, so an order without it is a proof too. Only a rejection
 	// needs the whole history.
-	outcome := p.ask(ctx, withoutUnseen(operations))
+	outcome := search.Illegal
+	if p.isOfRegisters {
+		outcome = p.ask(ctx, withoutUnseen(operations))
+	}
 	if outcome == search.Illegal {
 		outcome = p.ask(ctx, forPorcupine(operations))
 	}
@@ -126,7 +139,7 @@ func (p *confirmation) ask(ctx context.Context, history []porcupine.Operation) s
 	own := length * p.stepsPerOperation
 	allowed := min(own+p.steps/2, maxPorcupineBytes/(length/8+bytesPerStep))
 	bounded := &boundedModel{ctx: ctx, left: allowed}
-	result := porcupine.CheckOperationsTimeout(bounded.bind(models.Register()), history, 0)
+	result := porcupine.CheckOperationsTimeout(bounded.bind(p.model), history, 0)
 	used := allowed - max(bounded.left, 0)
 	p.steps += own - used
 	outcome, _ := bounded.outcome(result)

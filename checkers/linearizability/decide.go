@@ -36,6 +36,8 @@ type decision struct {
 	outcome search.Outcome
 	method  Method
 	reason  string // Unknown
+	// omitted has the invocations of the indeterminate operations that the legal order of a search lacks.
+	omitted map[int]bool
 
 	// Illegal:
 	core        []int          // positions of operations that have no linearization by themselves; nil: not known yet
@@ -54,7 +56,7 @@ func (c *Checker) decide(b *budget, operations []histories.Operation) decision {
 		return decision{reason: reason}
 	}
 	d := c.decideByResults(b, operations)
-	if d.outcome != search.Illegal {
+	if d.outcome != search.Illegal && c.Refusal == nil { // Only the model itself gives a meaning to its answers.
 		if core := conflictingRevisions(operations); core != nil {
 			return decision{outcome: search.Illegal, method: ByRevisions, core: core}
 		}
@@ -133,7 +135,7 @@ const (
 // one of the operations.
 func (c *Checker) search(b *budget, operations []histories.Operation) decision {
 	d := c.searchKnown(b, operations)
-	if d.outcome == search.Illegal {
+	if d.outcome == search.Illegal && c.Refusal == nil {
 		if op, is := c.unknownToModel(b.ctx, operations); is {
 			return decision{method: d.method, reason: notInModel(op)}
 		}
@@ -165,7 +167,8 @@ func (c *Checker) unknownToModel(
 func (c *Checker) searchKnown(b *budget, operations []histories.Operation) decision {
 	ctx, done := b.begin()
 	defer done()
-	if isShort(operations) && c.Object != Text { // reads of texts leave the search few choices
+	// Reads of texts leave the search few choices, and a model with refusals is too slow for the steps of Porcupine.
+	if isShort(operations) && c.Object != Text && c.Refusal == nil {
 		if outcome, _ := askPorcupine(ctx, c.Model, forPorcupine(operations), maxPorcupineSteps); outcome != search.Unknown {
 			return decision{outcome: outcome, method: ByPorcupine}
 		}
@@ -175,9 +178,15 @@ func (c *Checker) searchKnown(b *budget, operations []histories.Operation) decis
 	}
 	history := forPorcupine(operations) // only now, because it takes more memory than the search for sums
 	result := search.Check(ctx, c.model(), history, search.Limits{Memory: int64(b.memory)})
-	return decision{
-		outcome: result.Outcome, method: BySearch, reason: reasonOf(result), legalBefore: firstMissing(history, result.Order),
+	d := decision{outcome: result.Outcome, method: BySearch, reason: reasonOf(result), legalBefore: math.MaxInt}
+	d.omitted = make(map[int]bool)
+	for _, op := range missingFrom(history, result.Order) {
+		d.legalBefore = min(d.legalBefore, int(op.Return))
+		if d.outcome == search.Linearizable {
+			d.omitted[int(op.Call)] = true
+		}
 	}
+	return d
 }
 
 // isShort reports whether Porcupine should try a history first.
@@ -191,19 +200,18 @@ func isShort(operations []histories.Operation) bool {
 	return counted <= maxPorcupineOperations
 }
 
-// firstMissing returns the first completion of an operation that a partial linearization lacks.
-func firstMissing(history []porcupine.Operation, order []int) int {
+// missingFrom returns the operations that a partial linearization lacks.
+func missingFrom(history []porcupine.Operation, order []int) (missing []*porcupine.Operation) {
 	placed := make([]bool, len(history))
 	for _, i := range order {
 		placed[i] = true
 	}
-	first := math.MaxInt
 	for i := range history {
 		if !placed[i] {
-			first = min(first, int(history[i].Return))
+			missing = append(missing, &history[i])
 		}
 	}
-	return first
+	return missing
 }
 
 func (c *Checker) model() search.Model {

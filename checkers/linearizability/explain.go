@@ -107,6 +107,9 @@ func keyName(name string) string {
 // explain returns a small part of the history that has no linearization, as it was at the time of the
 // violation, with the reason and Porcupine's answer on it.
 func (s *shrinker) explain(c illegalPrefix) (core []histories.Operation, text, verified string) {
+	if s.checker.Refusal != nil {
+		return s.byRefusal(c)
+	}
 	core, text = s.contradiction(c)
 	if 0 < len(core) && len(core) <= smallCore && !valuesRepeat(core) {
 		return core, text, s.verify(c, core)

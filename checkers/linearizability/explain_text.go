@@ -9,6 +9,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // registerViolation explains in one sentence why a core of register operations has no linearization.
@@ -350,7 +351,9 @@ func clause(op histories.Operation) string {
 // describe returns a noun phrase for an operation, with what identifies it in the history.
 func describe(op histories.Operation) string {
 	expected, swap := expectedValue(op)
-	switch {
+	switch x, isExchange := op.Exchange(); {
+	case isExchange:
+		return fmt.Sprintf("%s (%s)", words.SafeLine(x.String(), maxExchangeText), formatContext(op))
 	case op.Refused:
 		name := op.F
 		if pair, ok := op.Input.Ints(); ok && op.F == "cas" && len(pair) == 2 {

@@ -53,6 +53,9 @@ type Checker struct {
 	// Optional lets a search leave out indeterminate operations, and try one only where it changes the state. That is
 	// much faster with many of them, and right for a model in which each of them may have had no effect.
 	Optional bool
+	// Refusal returns why the model rejects an operation in a state. If it is set, a violation is explained by that
+	// reason, and Porcupine confirms the orders that the search has found. It needs Optional and Model.DescribeState.
+	Refusal func(state any, op histories.Operation) string
 	// Promised is the model that must hold; empty: linearizability. See [Object.Models].
 	Promised consistency.Model
 	// Keys reports whether a key is checked. Nil: all are.
@@ -106,7 +109,7 @@ func (c *Checker) Check(ctx context.Context, run *checkers.Run) checkers.Result 
 		return defective(evidence, defect)
 	}
 	weighed := c.weigh(whole, run, result(evidence, informative), keys)
-	if c.Object != Register {
+	if c.Object != Register && c.Refusal == nil {
 		return weighed
 	}
 	return c.confirm(whole, keys).addTo(weighed)

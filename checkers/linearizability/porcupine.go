@@ -72,6 +72,10 @@ func (g *boundedModel) bind(model porcupine.Model) porcupine.Model {
 		if g.left--; g.left < 0 {
 			g.end(tooManySteps)
 		}
+		if len(alternativesOf(state)) > maxAlternatives {
+			g.end(tooManySteps)
+			return false, state
+		}
 		if g.ctx.Err() != nil {
 			g.end(cancelReason(g.ctx))
 		}
@@ -87,3 +91,14 @@ func (g *boundedModel) bind(model porcupine.Model) porcupine.Model {
 }
 
 const tooManySteps = "Porcupine reached its limit of steps"
+
+// maxAlternatives limits the states that are followed together, because their number can multiply with each step.
+const maxAlternatives = 500
+
+// alternativesOf returns nil unless a state is [search.Uncertain].
+func alternativesOf(state any) []any {
+	if uncertain, is := state.(search.Uncertain); is {
+		return uncertain.Alternatives()
+	}
+	return nil
+}

@@ -25,7 +25,7 @@ import (
 // so that none of them runs alone at the end.
 var nightlyPages = []string{
 	"docs/systems.md", "docs/application.md", "docs/reproduce.md", "docs/system-file.md", "docs/administration.md",
-	"raftnode/README.md", "docs/virtual-time.md", "docs/go.md",
+	"raftnode/README.md", "docs/virtual-time.md", "docs/go.md", "docs/models.md",
 }
 
 // TestCommandsOfTheDocsWork runs the fenced sh blocks of each page in order, as one shell session in a copy of the

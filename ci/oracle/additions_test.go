@@ -109,6 +109,8 @@ var additions = map[string]func(*run){
 	"key survives":             func(r *run) { r.options.Traits.Survives = declared.Survivable },
 	"key removes-duplicates":   func(r *run) { r.options.Traits.RemovesDuplicates = true },
 	"key local-fields":         func(r *run) { r.options.Traits.LocalFields = []string{"*"} },
+	"key snapshot-message":     func(r *run) { r.options.Traits.SnapshotMessage = "store.State" },
+	"key snapshot-decoder":     func(r *run) { r.options.Traits.SnapshotDecoder = "Decode" },
 	"key client.lock.fencing":  func(r *run) { r.workload.lock.Fencing = true },
 	"key client.lock.renews":   func(r *run) { r.workload.lock.Renews = true },
 	"key client.lock.lease": func(r *run) {

@@ -30,7 +30,7 @@ func TestTheCheckersAgreeWithTheOraclesOnManyHistories(t *testing.T) {
 // The workloads of an application are judged while the cluster runs, by answers that no history has. The package
 // ci/pairs tests them.
 func TestEveryWorkloadWithAJudgedHistoryHasAnOracle(t *testing.T) {
-	have := []string{"application", "pairs"}
+	have := []string{"application", "pairs", "model"} // The last one has a test of its own.
 	for _, w := range allWorkloads() {
 		have = append(have, w.name)
 	}

@@ -137,6 +137,10 @@ var plantedElsewhere = map[string]string{
 	"restore-and-rebuild": "internal/run/checks/emergency_test.go TestARestoredClusterMustServeAndHaveTheLastWrite",
 	// This one needs a whole search.
 	"state-machines": "ci/pairs/machines_test.go TestEachBugOfTheShelfIsAViolationOrAWarningThatNamesIt",
+	// This one needs the model of an application.
+	"model": "internal/virtual/models_test.go TestTheModelsOfTheExamplesFindTheirBugsAndNothingElse",
+	// This one needs the option of a Maelstrom test.
+	"success-share": "internal/checkers/statistics/share_test.go TestTheShareOfSuccessesMustReachItsSetting",
 	// These judge only Go tests.
 	"process":    "simulation/simulation_test.go TestAFailureNamesItsSeed",
 	"stops":      "simulation/simulation_test.go TestEachBugIsDetected",

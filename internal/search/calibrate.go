@@ -189,7 +189,9 @@ func (c *calibrator) findPairs(ctx context.Context) error {
 	}
 	// The field Error has the text of these events, even of those that report a success.
 	for _, e := range pairs.Events(o.Run.History, pairs.NoneFound) {
-		c.ledger.warn(declared.Pairs, e.Error)
+		if c.subject.Plan.Workload != declared.Model { // A model notices a lost change by itself.
+			c.ledger.warn(declared.Pairs, e.Error)
+		}
 		c.subject.System.Workloads = schedule.Without(c.subject.System.Workloads, []string{declared.Pairs})
 	}
 	for _, e := range pairs.Events(o.Run.History, pairs.Found) {

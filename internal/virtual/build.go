@@ -70,7 +70,7 @@ func InputOfFile(spec *command.Spec) Input {
 	flags := secrets.Rewrite(spec.BuildFlags, secrets.Expand)
 	return Input{
 		Name:    fmt.Sprintf("%q %q %q %t", source, spec.Packages, flags, spec.UsesGRPC()),
-		Helpers: spec.Packages, Flags: flags, CallsGRPC: spec.UsesGRPC(),
+		Helpers: spec.Packages, Flags: flags, CallsGRPC: spec.UsesProtos(),
 		Source: func(context.Context) (systems.Source, error) { return source, nil },
 	}
 }

@@ -1,4 +1,5 @@
-// Command tracker is a small application on hashicorp/raft. It keeps the tickets of projects, and locks.
+// Command tracker is a small application on hashicorp/raft. It keeps the tickets of projects, and locks. With the
+// flag -service, it is a queue, a lock with a lease, or a store with sessions instead.
 package main
 
 import (
@@ -22,6 +23,7 @@ var (
 	peer      = flag.String("peer", "", "address for other nodes")
 	dir       = flag.String("data", "data", "directory of the log and the snapshots")
 	threshold = flag.Uint64("snapshot-entries", 8192, "entries between two snapshots")
+	service   = flag.Bool("service", false, "serve the requests of services.go")
 )
 
 func main() {
@@ -64,13 +66,21 @@ func start(members []string) (*raft.Raft, error) {
 	if err != nil && !errors.Is(err, raft.ErrCantBootstrap) {
 		return nil, err
 	}
-	return raft.NewRaft(config, newTracker(), store, store, snapshots, transport)
+	var machine raft.FSM = newTracker()
+	if *service {
+		machine = new(services)
+	}
+	return raft.NewRaft(config, machine, store, store, snapshots, transport)
 }
 
 // serve sends each request through the log, so that reads are never stale.
 func serve(w http.ResponseWriter, node *raft.Raft, c command) {
 	data, _ := json.Marshal(c) // it has only strings and a number
 	future := node.Apply(data, time.Second)
+	if bug == "early-ack" && c.Action == "ack" && node.State() == raft.Leader {
+		reply(w, map[string]any{"result": true})
+		return
+	}
 	switch err := future.Error(); {
 	case errors.Is(err, raft.ErrNotLeader):
 		http.Error(w, err.Error(), http.StatusMisdirectedRequest)

@@ -13,6 +13,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers/linearizability"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/linearizability/models"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // Locks is a history of locks whose answers may name their clients, as those of Hazelcast do. Such an answer is a list
@@ -61,6 +62,10 @@ func OfRun(
 ) *Locks {
 	l := &Locks{clients: make(map[int]string), premise: premise, mayBeStolen: mayBeStolen}
 	for _, op := range histories.Operations(events) {
+		if op.F == declared.Try && op.Output.Equal(histories.Int(histories.Word(declared.Free))) {
+			l.clients[op.Invoked] = fmt.Sprint("a try of process ", op.Process, " at ", checkers.Clock(op.Call))
+			l.operations = append(l.operations, op)
+		}
 		if !slices.Contains([]string{"acquire", "renew", "release"}, op.F) {
 			continue
 		}

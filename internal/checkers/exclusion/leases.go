@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/checkers/excuses"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 )
 
 // LeaseChecker returns the checker of a lock that its owner loses when a lease has passed since the grant or
@@ -138,6 +139,9 @@ func (l leases) holds() (all []*hold, lateReleases map[string][]*histories.Opera
 			}
 			owners[own.owner] = true
 			all = append(all, h)
+		case op.F == declared.Try:
+			// It was granted the lock, and may have released that at once.
+			all = append(all, &hold{grant: op, expires: histories.Forever, release: op.Invoked})
 		case op.F == "renew" && op.Type == histories.OK:
 			for _, h := range unreleased[own] {
 				if op.Return < h.expires { // a later one may have acquired the lock again

@@ -1,6 +1,6 @@
 // Package statistics measures a run: its operations, outages, clocks and messages.
 //
-// None of its checkers is ever invalid. [Stats] and [Availability] are unknown if too few operations have succeeded.
+// Only [Share] is ever invalid. [Stats] and [Availability] are unknown if too few operations have succeeded.
 package statistics
 
 import (

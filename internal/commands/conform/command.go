@@ -68,6 +68,10 @@ func Run(ctx context.Context, plan harness.Plan, out io.Writer, report func(Find
 	if isComplete || f.Lines != "" {
 		t.add(f)
 	}
+	isBroken := slices.ContainsFunc(t.findings, func(f Finding) bool { return f.Outcome == Broken })
+	if next, exists := nextStep(t.file); exists && isComplete && !isBroken {
+		t.add(next)
+	}
 	return t.findings, err
 }
 

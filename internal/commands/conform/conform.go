@@ -58,6 +58,8 @@ const (
 	Broken   Outcome = "broken"
 	Untested Outcome = "untested" // the system or its client does not have the feature, or the test needs a broken one
 	Warning  Outcome = "warning"  // it appears to be broken, but that is not proven
+	// Next is no result of a test. It proposes a key for the system file.
+	Next Outcome = "next"
 )
 
 // Finding is the result of one guarantee.

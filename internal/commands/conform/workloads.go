@@ -3,19 +3,21 @@ package conform
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
-	"fmt"
-
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/wait"
 	"github.com/capsize-raft/capsize/internal/checkers/judging"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/nodes/payload"
 	"github.com/capsize-raft/capsize/internal/run/marks"
+	"github.com/capsize-raft/capsize/internal/workloads/model"
 	"github.com/capsize-raft/capsize/systems"
 	"github.com/capsize-raft/capsize/workloads"
 	"github.com/capsize-raft/capsize/workloads/bank"
@@ -39,6 +41,9 @@ func ofWorkload(w workloads.Workload) guarantee {
 			}
 		}
 		return b.performWorkload(ctx, w)
+	}
+	if w.Name() == declared.Model {
+		return guarantee{w.Name(), "the model accepts the answers of a healthy cluster, and refuses wrong ones", test}
 	}
 	return guarantee{w.Name(), "operations of the workload, one after the other, return what its checkers accept", test}
 }
@@ -89,11 +94,39 @@ func (b *bench) extend(ctx context.Context, s sequence, when string) (Outcome, s
 	}
 	judges := s.workload.Checkers(checkers.Limits{Timeout: retryLimit})
 	for _, r := range judging.JudgeAll(ctx, &checkers.Run{History: s.events}, judges) {
-		if r.Verdict == checkers.Invalid {
+		switch {
+		case r.Verdict == checkers.Invalid:
 			return result(Broken, "%s: %s", when, r.Summary)
+		case r.Mistake != "":
+			return result(Broken, "%s", r.Mistake)
 		}
 	}
+	if own, hasModel := s.workload.(*model.Workload); hasModel {
+		return judgeSensitivity(own.SensitivityIn(ctx, s.events))
+	}
 	return result(Kept, "%d operations: %s", len(s.events)/2, strings.Join(slices.Sorted(maps.Keys(s.errors)), ", "))
+}
+
+// judgeSensitivity demands that a model has refused some of the wrong answers that it was shown.
+func judgeSensitivity(byRequest map[string]model.Sensitivity) (Outcome, string) {
+	var all model.Sensitivity
+	var unchecked []string
+	for _, name := range slices.Sorted(maps.Keys(byRequest)) {
+		all.Tried += byRequest[name].Tried
+		all.Refused += byRequest[name].Refused
+		if byRequest[name].Refused == 0 {
+			unchecked = append(unchecked, name)
+		}
+	}
+	if all.Refused == 0 {
+		return result(Broken, "the model has accepted all of %d changed answers, so it cannot find a bug: call require "+
+			"with what an answer must be", all.Tried)
+	}
+	seen := fmt.Sprintf("the model accepts the real answers, and refuses %d of %d changed ones", all.Refused, all.Tried)
+	if len(unchecked) > 0 {
+		seen += ", but no changed answer to " + lists.And(unchecked)
+	}
+	return Kept, seen
 }
 
 // workloadSurvives is the test of data-stays for a workload in which no value can be looked up. Its checkers notice,

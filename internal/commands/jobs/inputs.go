@@ -215,6 +215,11 @@ func (j *Job) addSystemFile(ctx context.Context, plan *harness.Plan) error {
 	if err := j.addSecrets(spec.Directory, spec); err != nil {
 		return err
 	}
+	if spec.Model != nil && spec.CopyOf == nil {
+		if err := j.AddFiles(ctx, spec.Directory, spec.Model.File); err != nil {
+			return err
+		}
+	}
 	if plan.Cluster == plans.Virtual {
 		isData := func(f command.File) bool { return !protocol.HasPackage(spec, []string{cmp.Or(f.To, f.From)}) }
 		data := &command.Spec{Name: spec.Name, Directory: spec.Directory, Files: lists.Filter(spec.Files, isData)}

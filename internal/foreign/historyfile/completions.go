@@ -49,8 +49,9 @@ func (c *completions) add(e *histories.Event) {
 func contradicts(e *histories.Event, invoked histories.Value) bool {
 	if e.F == "txn" {
 		asked, _ := invoked.Micros()
-		return !operations.RepeatsRequest(invoked, e.Value, true /* mayFillIn */) &&
-			!slices.ContainsFunc(asked, func(m histories.Micro) bool { return m.F == "send" || m.F == "poll" })
+		// The completion of any other step may carry its result. The checker of transactions names one that it does not know.
+		isOther := func(m histories.Micro) bool { return m.F != "r" && m.F != "w" && m.F != "append" }
+		return !operations.RepeatsRequest(invoked, e.Value, true /* mayFillIn */) && !slices.ContainsFunc(asked, isOther)
 	}
 	if e.Value.IsNil() || e.Value.Equal(invoked) {
 		return false

@@ -73,7 +73,7 @@ func (f *File) read(path string, o Options, sorted bool, limit *memoryLimit) err
 	}
 	reader := files.Reader{
 		Mapping: o.Mapping, Sorted: sorted, MayBeCut: true, Initial: o.Initial, ReusesTransactions: true,
-		Progress: limit.check,
+		Progress: limit.check, Verbatim: o.Model != nil,
 	}
 	reader.NextTest = func(ended reading.Report) error {
 		if err := f.finish(ended); err != nil {
@@ -154,6 +154,9 @@ func (f *File) Judge(ctx context.Context) (*rundir.Judgement, error) {
 	j, err := f.judgeTests(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if f.options.Model != nil {
+		return withoutInventedTimes(j), nil
 	}
 	f.adviseOnEarlyRelease(j)
 	f.noteQuotedNumbers(ctx, j)

@@ -33,6 +33,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/workloads/model"
+
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/checkers/consistency"
 	"github.com/capsize-raft/capsize/checkers/linearizability"
@@ -58,6 +60,10 @@ type Options struct {
 	Lease            string // of a lock: a duration, or [UnknownLease]; empty: none
 	Mapping          reading.Mapping
 	Limits           checkers.Limits
+	// Model judges the history in place of a workload, unless it is nil.
+	Model *model.Model
+	// IsOfRun is true if the history has all faults of its run, so that a violation without any is a mismatch.
+	IsOfRun bool
 	// MaxEvents is the length above which a history is checked from a temporary file, if its checkers can do that.
 	MaxEvents int
 
@@ -200,6 +206,9 @@ var madeFromEvents = []string{accounts, etcd, mutex, reentrantMutex}
 
 // prepare selects the workload and its checkers, and gives the events the form that these need.
 func (h *History) prepare(limit *memoryLimit) (err error) {
+	if h.options.Model != nil {
+		return h.prepareForModel(limit)
+	}
 	if err := h.chooseWorkload(); err != nil {
 		return err
 	}

@@ -40,6 +40,9 @@ func (h *History) decide(ctx context.Context) (*rundir.Judgement, error) {
 			return nil, err
 		}
 	}
+	if h.options.Model != nil {
+		return h.doubtModel(j), nil
+	}
 	if why := h.suspectedCut(); why != "" && j.Status == rundir.StatusInvalid {
 		if j, err = h.judgeAsTail(ctx, j, why); err != nil {
 			return nil, err
@@ -178,6 +181,9 @@ var withoutOrder = []string{"set", eventual.GSet, eventual.Broadcast}
 // applicable returns the checkers that can judge the history.
 func (h *History) applicable() []checkers.Checker {
 	all := slices.Clone(h.checkers)
+	if h.options.Model != nil && h.report.Truncated == "" && h.report.Unread == "" {
+		return all
+	}
 	if names := h.unknownOperations(); len(names) > 0 {
 		all = []checkers.Checker{undecidable{
 			name: "operations",
@@ -310,7 +316,7 @@ func (h *History) describe() []string {
 			h.report.Workload)
 	}
 	notes = append(notes, "format: "+h.report.Format)
-	if !h.foreign {
+	if !h.foreign && h.options.Model == nil {
 		h.report.Operations = make(map[string]string)
 		for _, op := range h.content.operations {
 			h.report.Operations[op.name] = op.name

@@ -33,6 +33,8 @@ type Reader struct {
 	Initial string
 	// ReusesTransactions is as in [jepsen.Reader].
 	ReusesTransactions bool
+	// Verbatim is as in [jepsen.Reader].
+	Verbatim bool
 	// Progress is called after every few MiB of text. An error ends the scan. Nil: none.
 	Progress func() error
 }
@@ -79,7 +81,7 @@ func (r Reader) scan(path string, yield func(*histories.Event) error) (report re
 	watched := &watcher{text: usertext.Checked(text.Reader), stored: text.stored, progress: r.Progress}
 	reader := jepsen.Reader{
 		Mapping: r.Mapping, Sorted: r.Sorted, MayBeCut: r.MayBeCut, Initial: r.Initial,
-		ReusesTransactions: r.ReusesTransactions,
+		ReusesTransactions: r.ReusesTransactions, Verbatim: r.Verbatim,
 	}
 	switch formatOf(head) {
 	case capsize:
@@ -95,7 +97,9 @@ func (r Reader) scan(path string, yield func(*histories.Event) error) (report re
 		reader.Syntax = jepsen.JSON
 	case jepsenLog:
 		watched.text = text // A log may quote any output, so its reader checks only the lines with operations.
-		reader = jepsen.Reader{Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest, Initial: r.Initial}
+		reader = jepsen.Reader{
+			Syntax: jepsen.Log, Mapping: r.Mapping, NextTest: r.NextTest, Initial: r.Initial, Verbatim: r.Verbatim,
+		}
 	}
 	return reader.Scan(watched, yield)
 }

@@ -67,7 +67,7 @@ func newConverter(h Reader, yield func(*histories.Event) error) *converter {
 // begin sets the layout from a sample of the operations. Registers that were not empty at the beginning get a write of
 // their value.
 func (c *converter) begin(sample []op) {
-	c.store = slices.ContainsFunc(sample, func(o op) bool { return o.F == "get" || o.Key != "" })
+	c.store = !c.reader.Verbatim && slices.ContainsFunc(sample, func(o op) bool { return o.F == "get" || o.Key != "" })
 	c.layout = layoutOf(func(yield func(*op) bool) {
 		for _, o := range sample {
 			o.F = c.function(&o)
@@ -77,6 +77,8 @@ func (c *converter) begin(sample []op) {
 		}
 	})
 	switch {
+	case c.reader.Verbatim:
+		c.layout = layout{keyed: c.layout.keyed}
 	case c.layout.nothing:
 		c.yield = histories.Beginning(histories.Word("nil"), c.yield)
 	case c.layout.zero:
@@ -154,7 +156,7 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 		o.scratch = &begun.result
 	}
 	value, err := c.convert(o, e, begun)
-	if e.Type == histories.OK && err == nil && (e.F == checkTxn) == (begun.f == checkTxn) {
+	if e.Type == histories.OK && err == nil && !c.reader.Verbatim && (e.F == checkTxn) == (begun.f == checkTxn) {
 		c.readResult(o, e, value, begun)
 		err = c.conflict
 	}
@@ -178,6 +180,9 @@ func (c *converter) operation(o *op, e *histories.Event) error {
 	}
 	e.F, e.Key, e.Value, e.Revision = begun.f, begun.key, begun.value, 0
 	e.Refused = o.mismatch
+	if c.reader.Verbatim {
+		return nil
+	}
 	if found := c.foundByRefusal(o, value, begun); found != nil {
 		e.Refused = true
 		e.Value = c.single(found)
@@ -200,8 +205,8 @@ func (c *converter) invoke(o *op, e *histories.Event) error {
 	if e.F == "" {
 		return fmt.Errorf(":f is missing: want a keyword, such as :read; only transactions need none")
 	}
-	switch e.F { // an invocation may already have the result
-	case "read", "dequeue", "drain", "generate":
+	// An invocation may already have the result.
+	if !c.reader.Verbatim && slices.Contains([]string{"read", "dequeue", "drain", "generate"}, e.F) {
 		e.Value = histories.Nil
 	}
 	if err := c.noteOperation(o.name, e.F); err != nil {
@@ -272,6 +277,10 @@ func (c *converter) convert(o *op, e *histories.Event, begun *invocation) (value
 		default:
 			return value, fmt.Errorf(":value %.100s: want [key value], as other operations have", value)
 		}
+	}
+	if c.reader.Verbatim {
+		e.Value = exchangeOf(o, value)
+		return value, nil
 	}
 	if o.F == "read-init" {
 		e.F = "read"

@@ -52,6 +52,8 @@ type Reader struct {
 	// ReusesTransactions lets a transaction overwrite the values of one that has completed, which saves most
 	// allocations. A caller that keeps such a value beyond its completion must copy it.
 	ReusesTransactions bool
+	// Verbatim keeps each value as it is, in a [histories.Exchange], because the user's model knows what it means.
+	Verbatim bool
 }
 
 func (h Reader) all(r io.Reader) ([]histories.Event, error) {

@@ -65,7 +65,9 @@ func (m *meanings) interpret(o *op) {
 			m.processes[o.processName] = true
 		}
 	case o.Type != histories.Invoke && len(m.reader.Mapping.Outcomes) > 0:
-		o.setOutcome(m.outcome(o))
+		outcome := m.outcome(o)
+		o.setOutcome(outcome)
+		o.mismatch = o.mismatch || outcome == "refused" && m.reader.Verbatim // A model can refuse any operation.
 	}
 }
 

@@ -158,6 +158,9 @@ func formOfValue(v histories.Value) edn.Value {
 		}
 		return list
 	}
+	if !v.IsNil() {
+		return edn.Text(v.String()) // It is an exchange.
+	}
 	return edn.Value{}
 }
 

@@ -132,6 +132,9 @@ func (r *Run) writtenTwice() Cause {
 
 // needsQuorum reports whether an operation needs a quorum whatever the state is.
 func needsQuorum(op histories.Operation) bool {
+	if x, is := op.Exchange(); is && x.Result != histories.Succeeded {
+		return false
+	}
 	return histories.IsUpdate(op.F, op.Input) && op.F != "broadcast"
 }
 

@@ -66,6 +66,8 @@ var CheckerTopics = []Topic{
 		{"kafka", "No acknowledged message is lost, repeated, skipped or reordered."},
 		{"echo", "An answer has the content of its request."},
 		{"answers", "No failover changes an application's answer."},
+		{"model", "An application's answers are linearizable by the model that its user has written."},
+		{"success-share", "The share of the operations that Maelstrom's `--availability` names has succeeded."},
 		{"pairs", "An application's reads show each acknowledged change."},
 		{"applied-twice", "An application's reads show no change more often than it was sent."},
 	}},

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/processes"
 	"github.com/capsize-raft/capsize/internal/checkers/traces"
 	"github.com/capsize-raft/capsize/internal/findings/grounds"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 	"github.com/capsize-raft/capsize/internal/run/checks/machines"
@@ -35,6 +37,11 @@ func (t *trial) mistake(results []checkers.Result) mistake {
 				title: "The system file or its client program has a mistake", text: "the system file has a mistake: " + e.Error,
 				part: e.Key,
 			}
+		}
+	}
+	for _, r := range results {
+		if text := cmp.Or(r.Mistake, t.Facts.ModelMistake); r.Checker == declared.Model && text != "" {
+			return mistakeOfModel(r, text)
 		}
 	}
 	if !t.options.HasSystemFile || len(t.Facts.Nodes) < 2 || t.Facts.Groups > 1 || t.Facts.FormsCluster {
@@ -58,6 +65,15 @@ func (t *trial) mistake(results []checkers.Result) mistake {
 			"read wrongly: check the peers in `start`, `status.leader` and `leader-line`", len(t.Facts.Nodes), when),
 		allLead: term > 0,
 	}
+}
+
+// mistakeOfModel returns the mistake that the checker of a model, or its control, has found.
+func mistakeOfModel(r checkers.Result, text string) mistake {
+	if r.Verdict == checkers.Invalid {
+		return mistake{title: "The model and the system disagree without any fault", text: text, part: declared.Model}
+	}
+	// The clients may have stopped at the error, which can mislead other checkers too.
+	return mistake{title: "The model has an error", text: text}
 }
 
 // termOfFirstStatuses returns the term that every node leads according to its first status, before any fault.

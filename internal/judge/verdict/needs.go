@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/findings/demands"
 	"github.com/capsize-raft/capsize/internal/findings/known"
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
 )
 
@@ -141,7 +142,7 @@ func (t *trial) addMissing(j *rundir.Judgement) {
 // checkersOfTheEnd are unknown if a run lacks its last phases.
 var checkersOfTheEnd = append(demands.Checkers(),
 	"statistics", "faults", "coverage", "script", "liveness", "quorum-serves", "state-agreement", "elements",
-	"answers", "pairs", demands.Completeness,
+	"answers", "pairs", declared.Model, demands.Completeness,
 )
 
 // waiveNeeds skips the checks for which a test was too short, because the cause of a known bug has ended it. A search

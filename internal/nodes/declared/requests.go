@@ -6,6 +6,7 @@ package declared
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"time"
 )
@@ -15,6 +16,7 @@ const (
 	Application = "application"
 	Pairs       = "pairs"
 	PlainLock   = "plain-lock"
+	Model       = "model"
 )
 
 // These are the operations of [Application]. The value of an operation is the name of its request, and a change also
@@ -82,7 +84,9 @@ func PairValue(number int64) int64 { return 1_200_000_000 + number }
 // Answer holds the answer to a request.
 type Answer struct {
 	Found bool
-	Data  []byte
+	// IsRefused is true if the answer means refused. It tells such an answer from one that has found nothing.
+	IsRefused bool
+	Data      []byte
 	// Status is 0 unless the request uses HTTP or gRPC. Package answers defines the statuses of gRPC.
 	Status int
 	// IsAssumed is true if the meaning of the answer follows from a default, and not from the file or its program.
@@ -93,6 +97,20 @@ type Answer struct {
 type Client interface {
 	// Send sends a request once. A read ignores the value. If the node has answered with an error, Send returns both.
 	Send(ctx context.Context, name, key string, value int64) (Answer, error)
+}
+
+// ModelClient sends the requests that a model has chosen.
+type ModelClient interface {
+	// SendWith sends a request once, with some arguments in place of the kept values. A refusal is no error.
+	SendWith(ctx context.Context, name, key string, value int64, args map[string]jsontext.Value) (Answer, error)
+}
+
+// Source is the text of a model in Starlark.
+type Source struct {
+	// File is the name of the model in the system file.
+	File string `yaml:"file"`
+	// Text is set by Capsize, so that the copy of a system file has the model with which its run was judged.
+	Text string `yaml:"text,omitempty"`
 }
 
 // Keeper is a [Client] that keeps parts of its answers for later requests.
@@ -115,6 +133,14 @@ const (
 	Release = "release"
 	// Probe acquires and releases a lock that nobody else uses.
 	Probe = "probe"
+	// Try shows whether a lock is held, by acquiring and releasing it for a new owner. It returns [Held] or [Free].
+	Try = "try"
+)
+
+// These are the texts that [Try] returns.
+const (
+	Held = "held"
+	Free = "free"
 )
 
 // Lock holds the properties that a system file declares for its locks.

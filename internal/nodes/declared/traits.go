@@ -38,6 +38,12 @@ type Traits struct {
 	// LocalFields lists the fields of a state machine's results and snapshots that may differ between the nodes, such as
 	// `stats.*.hits`.
 	LocalFields []string `yaml:"local-fields,omitempty"`
+	// SnapshotMessage is the full name of the message in `protos` that a snapshot of the state machine consists of, such
+	// as `store.State`. In virtual time, Capsize then compares the snapshots field by field.
+	SnapshotMessage string `yaml:"snapshot-message,omitempty"`
+	// SnapshotDecoder names an exported method of the state machine in Go that decodes a snapshot of any other format. It
+	// has the type `func(snapshot []byte) (any, error)`.
+	SnapshotDecoder string `yaml:"snapshot-decoder,omitempty"`
 }
 
 // These are the values that [Traits].Survives can list.

@@ -42,6 +42,8 @@ type Facts struct {
 	LinksUnused bool `json:"unlinked,omitempty"`
 	// SetupFailed: every node that was started exited in the same way before the cluster had served.
 	SetupFailed bool `json:"setupFailed,omitempty"`
+	// ModelMistake says what the model has refused in a control without faults. It is empty if it has refused nothing.
+	ModelMistake string `json:"modelMistake,omitempty"`
 	// FormsCluster: all nodes led the same term, but a control run of the same setup was valid.
 	FormsCluster bool `json:"formsCluster,omitempty"`
 	// Controls has what a second run without faults has shown about the observations that this run has set aside.

@@ -17,6 +17,10 @@ type kind struct {
 	shows func(answer histories.Value, value int64) bool
 	// overwrites is true if a mark replaces the earlier one of its key.
 	overwrites bool
+	// isJudged is true if the checkers of the workload notice a lost mark, although shows is nil.
+	isJudged bool
+	// readChanges is true if the read is a change too.
+	readChanges bool
 }
 
 const queueWorkload = "queue"
@@ -40,6 +44,7 @@ var kinds = map[string]kind{
 	"lock":  {write: withoutValue("steal"), read: withKey("read")},
 
 	declared.Application: {write: withoutValue(declared.Change), read: withKey(declared.Read)},
+	declared.Model:       {write: withoutValue(declared.Change), read: withKey(declared.Read)},
 	declared.Pairs:       {write: writePair, read: withKey("read"), shows: showsPair},
 	declared.PlainLock:   {write: withoutValue(declared.Probe), read: withKey(declared.Probe)},
 

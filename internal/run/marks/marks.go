@@ -23,7 +23,9 @@ type Marks struct {
 	workload string // empty: registers
 	queues   systems.Queues
 	detour   Detour
-	*memory  // nil for registers
+	// own replaces the kind of the workload, unless it is nil.
+	own     *kind
+	*memory // nil for registers
 }
 
 // memory is what the copies of [Marks] share.
@@ -56,6 +58,17 @@ func In(workload string, queues systems.Queues) Marks {
 	}
 }
 
+// ForScript returns the marks with which a script uses a workload. Unlike those of the probes, they are all in the
+// history, so they may be operations whose answers only the checkers of the workload understand.
+func ForScript(w workloads.Workload, queues systems.Queues) Marks {
+	m := In(w.Name(), queues)
+	if marker, hasOwn := w.(interface{ Marking() workloads.Marking }); hasOwn {
+		own := marker.Marking()
+		m.own = &kind{write: own.Write, read: own.Read, isJudged: !own.IsBlind, readChanges: own.ReadChanges}
+	}
+	return m
+}
+
 // Detour may perform the operation of a mark in place of the client, and reports whether it has.
 type Detour func(context.Context, systems.KV, workloads.Op) (bool, error)
 
@@ -68,8 +81,11 @@ func (m Marks) Through(detour Detour) Marks {
 }
 
 func (m Marks) kind() kind {
-	if m.InRegisters() {
+	switch {
+	case m.InRegisters():
 		return registers
+	case m.own != nil:
+		return *m.own
 	}
 	return kinds[m.workload]
 }
@@ -82,6 +98,12 @@ func (m Marks) Workload() string { return m.workload }
 
 // CanFind reports whether a read shows a mark. An identifier, for example, cannot be looked up.
 func (m Marks) CanFind() bool { return m.kind().shows != nil }
+
+// ShowsLoss reports whether a run fails if a mark in its history is lost.
+func (m Marks) ShowsLoss() bool { return m.CanFind() || m.kind().isJudged }
+
+// ReadChanges reports whether a read goes through the log like a change, so that it cannot be stale.
+func (m Marks) ReadChanges() bool { return m.Takes() || m.kind().readChanges }
 
 // Shows reports whether the answer to a read has a mark. [Marks.CanFind] must be true.
 func (m Marks) Shows(answer histories.Value, value int64) bool { return m.kind().shows(answer, value) }

@@ -3,6 +3,7 @@ package marks
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,7 +97,8 @@ func TestTheBankOfTheReadyKeyNeverRunsOutOfMoney(t *testing.T) {
 func TestEveryWorkloadCanTakeThePlaceOfRegisters(t *testing.T) {
 	for name, create := range load.Workloads {
 		w, _ := create(load.Options{Keys: 1, OpsPerKey: 10, Nodes: []string{"n1"}})
-		if _, is := w.(*register.Workload); is || name == "watch" || name == "pairs" { // these need another workload
+		if _, is := w.(*register.Workload); is || slices.Contains([]string{"watch", "pairs", "model"}, name) {
+			// These need another workload.
 			continue
 		}
 		file := "{name: x, ports: {client: {number: 1}}, start: [x], client: {program: [y], registers: false, workloads: ["

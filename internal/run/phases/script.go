@@ -72,7 +72,7 @@ func (r *Run) forScript(script *schedule.Script, callers *clientloop.Callers) mo
 	env := r.Env
 	c := moves.Cluster{
 		Nodes: env.Nodes, Clock: env.Clock, Seed: env.Seed, Callers: callers, Perform: r.cluster.Perform,
-		Marks:    marks.In(env.Workload.Name(), env.Can.Queues),
+		Marks:    marks.ForScript(env.Workload, env.Can.Queues),
 		Election: script.Election, OpTimeout: env.OpTimeout, Patience: env.DemandLimit(), TimeLimit: env.End,
 		Resets: script.Resets, Options: script.May, StatusAdvice: env.Can.StatusAdvice, NeverLead: env.Traits.NeverLead,
 		Follow: r.lookAtKeys, Recorded: env.Observer.Latest, Snapshots: &r.snapshotLog,

@@ -41,7 +41,8 @@ func (s *Clients) ForbidWrongResults(node string, isDurable bool) {
 	}
 	writes = lists.Filter(writes, func(w *request) bool { return w.hasFailed() || isDurable && w.succeeded() })
 	reads := s.readAll(node, Writes{requests: writes}.keys())
-	if !s.core.isActive() {
+	// If no answer shows a mark by itself, the checkers of the workload judge these reads.
+	if !s.core.isActive() || !s.core.cluster.Marks.CanFind() {
 		return
 	}
 	for _, w := range writes {

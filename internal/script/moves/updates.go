@@ -42,7 +42,7 @@ type offer struct {
 // Prepare makes batches of updates for the later moves, each of which uses one up. A batch has a write and, if the
 // system has that, a compare-and-swap. The leader writes the first values of their registers.
 func (s *Updates) Prepare(leader string, batches int) {
-	s.core.require(s.core.cluster.Marks.Workload() != declared.Pairs,
+	s.core.require(s.core.cluster.Marks.CanFind() && s.core.cluster.Marks.Workload() != declared.Pairs,
 		"registers or another workload in which a second execution of a write shows")
 	s.prepare(leader, batches, s.newBatch)
 }

@@ -62,6 +62,9 @@ type Rule struct {
 
 	// Reads is true if only a system with linearizable reads promises the rule.
 	Reads bool
+	// NeedsOnlyStatus is true if the statuses of the nodes, or their silence, show that the rule is broken. It then also
+	// applies to a system that cannot show a write.
+	NeedsOnlyStatus bool
 	// Snapshots is true if the situation needs a node that has received a snapshot.
 	Snapshots bool
 	// Compacts is true if the script needs frequent snapshots, but no evidence that a node has received one.

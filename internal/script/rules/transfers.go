@@ -14,14 +14,15 @@ var transfers = []Rule{
 		faults:    []moves.Kind{moves.Delay, moves.Transfer},
 	},
 	{
-		Name:      "failed-transfer-ends",
-		Section:   "dissertation 3.10",
-		Script:    failedTransferEnds,
-		Rounds:    2,
-		Statement: "A leader gives up a transfer that fails",
-		Situation: "The cluster does not refuse a transfer to a node that is cut off",
-		Outline:   "Transfer to an isolated node, write, and deliver the request late.",
-		faults:    []moves.Kind{moves.Transfer},
+		Name:            "failed-transfer-ends",
+		Section:         "dissertation 3.10",
+		Script:          failedTransferEnds,
+		Rounds:          2,
+		Statement:       "A leader gives up a transfer that fails",
+		Situation:       "The cluster does not refuse a transfer to a node that is cut off",
+		Outline:         "Transfer to an isolated node, write, and deliver the request late.",
+		faults:          []moves.Kind{moves.Transfer},
+		NeedsOnlyStatus: true,
 	},
 }
 

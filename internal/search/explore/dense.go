@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -102,7 +103,9 @@ func (s Setting) withoutSlowValues() Setting {
 
 // denseWorkloads returns the workloads of the system that show a lost or a repeated write with few requests.
 func (s *System) denseWorkloads() []string {
-	revealing := lists.Filter(s.Workloads, func(name string) bool { return name == "register" || name == "list-append" })
+	revealing := lists.Filter(s.Workloads, func(name string) bool {
+		return name == "register" || name == "list-append" || name == declared.Model
+	})
 	if len(revealing) > 0 {
 		return revealing
 	}

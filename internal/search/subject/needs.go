@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
@@ -22,7 +23,7 @@ func (s *Subject) SupportOfRule(rule rules.Rule) schedule.Support {
 		return support
 	}
 	// A script must be able to read back what it writes. In an application that takes a pair of a change and a read.
-	if s.scriptWorkload() == "" {
+	if s.scriptWorkload() == declared.Application && !rule.NeedsOnlyStatus {
 		return schedule.Support{Lack: faultspec.SystemLacks, Why: "it needs a pair: " + pairs.WhatToAdd}
 	}
 	if rule.Reads && !s.Described.LatestReads {

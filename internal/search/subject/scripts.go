@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/capsize-raft/capsize/workloads/register"
+
 	"github.com/capsize-raft/capsize/internal/base/lazy"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
@@ -76,15 +78,17 @@ func (s *Subject) SizeOfAtLeast(rule rules.Rule, least int) int {
 	return 0
 }
 
-// scriptWorkload returns the workload whose operations the scripts use. It returns "" for an application without pairs.
+// scriptWorkload returns the workload whose operations the scripts use. For an application, those are preferred whose
+// reads are known to show a write.
 func (s *Subject) scriptWorkload() string {
+	hasModel := s.Plan.Workload == declared.Model && !s.Set[plankey.Workload]
 	switch {
-	case s.Plan.Workload != declared.Application:
-		return s.Plan.Workload
-	case slices.Contains(s.System.Workloads, declared.Pairs):
+	case hasModel && slices.Contains(s.System.Workloads, register.Usual):
+		return register.Usual
+	case (hasModel || s.Plan.Workload == declared.Application) && slices.Contains(s.System.Workloads, declared.Pairs):
 		return declared.Pairs
 	}
-	return ""
+	return s.Plan.Workload
 }
 
 // AllowsScripts reports whether the options of the user allow the search to run scripts beside its drawn tests.

@@ -76,7 +76,7 @@ func (s *Spec) compileApplication() error {
 		}
 		all = append(all, own)
 	}
-	return c.orderOwnRequests(all)
+	return c.orderOwnRequests(all, s.Model != nil)
 }
 
 func (c *Requests) ownRequest(name string) *OwnRequest { return cmp.Or(c.Changes[name], c.Reads[name]) }
@@ -95,7 +95,7 @@ func (r *OwnRequest) compile(spec *Spec) error {
 		return fmt.Errorf("%s: only a read has ignore and unordered, because the answers to changes are not compared", where)
 	}
 	r.step = r.SequenceStep
-	r.step.returnsBody = r.about.IsRead || len(r.Keep) > 0
+	r.step.returnsBody = r.about.IsRead || len(r.Keep) > 0 || spec.Model != nil
 	if grpcMethodName.MatchString(r.Method) {
 		r.step.Answers = slices.Concat(r.Answers, defaultGRPCRules())
 	} else if r.Method != "" {
@@ -177,13 +177,20 @@ func defaultRules() (rules []Answer) {
 }
 
 // orderOwnRequests puts each request after those whose values it needs.
-func (c *Requests) orderOwnRequests(left []*OwnRequest) error {
+func (c *Requests) orderOwnRequests(left []*OwnRequest, hasModel bool) error {
 	slices.SortStableFunc(left, func(a, b *OwnRequest) int { return len(b.Keep) - len(a.Keep) })
 	var kept []string
 	isMissing := func(name string) bool { return !slices.Contains(kept, name) }
 	c.own = nil
+	c.forModel = nil
 	for len(left) > 0 {
 		at := slices.IndexFunc(left, func(r *OwnRequest) bool { return !slices.ContainsFunc(r.about.Needs, isMissing) })
+		if at < 0 && hasModel && slices.ContainsFunc(c.own, func(r declared.Request) bool { return !r.IsRead }) {
+			for _, r := range left {
+				c.forModel = append(c.forModel, r.about)
+			}
+			return nil
+		}
 		if at < 0 {
 			needs := left[0].about.Needs
 			return fmt.Errorf("%s: no request that can precede it keeps %q; add keep to a change", keyOfOwn(left[0].about),
@@ -198,3 +205,8 @@ func (c *Requests) orderOwnRequests(left []*OwnRequest) error {
 
 // OwnRequests describes client.changes and client.reads. Each follows those whose values it needs.
 func (s *Spec) OwnRequests() []declared.Request { return s.Client.own }
+
+// ModelRequests is like [Spec.OwnRequests], with the requests whose values only a model provides.
+func (s *Spec) ModelRequests() []declared.Request {
+	return slices.Concat(s.Client.own, s.Client.forModel)
+}

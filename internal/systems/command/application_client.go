@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -39,6 +40,20 @@ func (c *client) Send(ctx context.Context, name, key string, value int64) (decla
 // Send implements [declared.Client].
 func (c *programClient) Send(ctx context.Context, name, key string, value int64) (declared.Answer, error) {
 	return c.own().send(ctx, name, key, value)
+}
+
+// SendWith implements [declared.ModelClient].
+func (c *client) SendWith(
+	ctx context.Context, name, key string, value int64, args map[string]jsontext.Value,
+) (declared.Answer, error) {
+	return c.own().sendWith(ctx, name, key, value, args)
+}
+
+// SendWith implements [declared.ModelClient].
+func (c *programClient) SendWith(
+	ctx context.Context, name, key string, value int64, args map[string]jsontext.Value,
+) (declared.Answer, error) {
+	return c.own().sendWith(ctx, name, key, value, args)
 }
 
 // CopyKept implements [declared.Keeper].
@@ -116,23 +131,10 @@ func (c ownClient) send(ctx context.Context, name, key string, value int64) (dec
 	if slices.ContainsFunc(r.about.Needs, func(name string) bool { return values[name] == "" }) {
 		return declared.Answer{}, histories.Definite(declared.ErrNotKept)
 	}
-	about := operation{Key: key, Value: value, Request: c.system.requests.Add(1)}
-	exchange := c.call
-	if r.Program {
-		exchange = c.askProgram
-	}
-	answer, err := exchange(ctx, r, about, values)
-	own := Request{Answers: r.step.Answers[:len(r.Answers)]}
-	result := declared.Answer{
-		Data: answer.data, Status: answer.status, IsAssumed: !r.Program && own.ruleFor(&answer) == nil,
-	}
-	r.step.showToWatcher(ctx, answers.Received{Node: c.node, IsStated: !result.IsAssumed, Err: err}, answer)
-	isRefused := errors.As(err, new(*histories.Refusal))
-	if err != nil && !isRefused {
+	result, answer, err := c.exchange(ctx, r, key, value, values)
+	if err != nil {
 		return result, err
 	}
-	rule := r.step.ruleFor(&answer)
-	result.Found = !isRefused && (rule == nil || rule.Means != meansNotFound)
 	kept, lacking := r.step.valuesIn(answer)
 	if result.Found && lacking == nil {
 		c.system.keptByKey.set(key, kept)
@@ -141,6 +143,45 @@ func (c ownClient) send(ctx context.Context, name, key string, value int64) (dec
 		return result, refusalWith{"refused: " + r.step.describe(answer)}
 	}
 	return result, nil
+}
+
+// sendWith sends a request of a model. A template gets a string without its quotes, and any other argument as JSON.
+func (c ownClient) sendWith(
+	ctx context.Context, name, key string, value int64, args map[string]jsontext.Value,
+) (declared.Answer, error) {
+	values := make(map[string]string)
+	for name, arg := range args {
+		values[name] = string(arg)
+		if text, isText := decode(arg).(string); isText {
+			values[name] = text
+		}
+	}
+	result, _, err := c.exchange(ctx, c.system.spec.Client.ownRequest(name), key, value, values)
+	return result, err
+}
+
+// exchange sends a request with some kept values, and says what its answer means. A refusal is no error.
+func (c ownClient) exchange(
+	ctx context.Context, r *OwnRequest, key string, value int64, values map[string]string,
+) (declared.Answer, httpAnswer, error) {
+	about := operation{Key: key, Value: value, Request: c.system.requests.Add(1)}
+	send := c.call
+	if r.Program {
+		send = c.askProgram
+	}
+	answer, err := send(ctx, r, about, values)
+	own := Request{Answers: r.step.Answers[:len(r.Answers)]}
+	result := declared.Answer{
+		Data: answer.data, Status: answer.status, IsAssumed: !r.Program && own.ruleFor(&answer) == nil,
+		IsRefused: errors.As(err, new(*histories.Refusal)),
+	}
+	r.step.showToWatcher(ctx, answers.Received{Node: c.node, IsStated: !result.IsAssumed, Err: err}, answer)
+	if err != nil && !result.IsRefused {
+		return result, answer, err
+	}
+	rule := r.step.ruleFor(&answer)
+	result.Found = !result.IsRefused && (rule == nil || rule.Means != meansNotFound)
+	return result, answer, nil
 }
 
 // refusalWith is a [histories.Refusal] with a text of its own, for an operation that compares no value.

@@ -102,6 +102,9 @@ func (s *Spec) grpcRequests() (found []*Request) {
 // UsesGRPC reports whether the file calls a gRPC method.
 func (s *Spec) UsesGRPC() bool { return len(s.grpcRequests()) > 0 }
 
+// UsesProtos reports whether the file needs the libraries of protobuf.
+func (s *Spec) UsesProtos() bool { return s.UsesGRPC() || s.Traits.SnapshotMessage != "" }
+
 // ProtoFiles returns the paths of the files that the key protos names, and of their imports.
 func (s *Spec) ProtoFiles() ([]string, error) {
 	transport, err := s.newGRPCTransport()

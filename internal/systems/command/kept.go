@@ -254,7 +254,7 @@ func (s *Spec) visibleInOrder(formed []string) map[string][]string {
 		visible[fmt.Sprintf("after-restart[%d]", i)] = names
 		names = step.addNamesTo(names)
 	}
-	for _, r := range s.Client.own {
+	for _, r := range s.ModelRequests() {
 		visible[keyOfOwn(r)] = slices.Concat(formed, r.Needs)
 	}
 	for _, f := range []string{declared.Release, declared.Renew} {

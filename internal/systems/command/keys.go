@@ -93,6 +93,8 @@ type StorageKeys struct {
 type RequestKeys struct {
 	// Client says how clients perform their operations.
 	Client Requests `yaml:"client"`
+	// Model names a file in Starlark that says which answers the changes and the reads may have. See docs/models.md.
+	Model *ModelFile `yaml:"model,omitempty" mask:"-"`
 	// Status is a call that asks a node for its role and term, so that faults can target the leader.
 	Status *Status `yaml:"status"`
 	// State is a request that returns digests of a node's state. Capsize compares the digests of all nodes at the end.

@@ -88,14 +88,8 @@ type lockRequest func(ctx context.Context, f string, o operation) (token string,
 func (s *System) performOnPlainLock(
 	ctx context.Context, send lockRequest, f, lock string, value histories.Value,
 ) (reply histories.Reply, err error) {
-	if f == declared.Probe {
-		owner := histories.Int(s.probeValue())
-		lock += "-" + owner.String()
-		if _, err := s.performOnPlainLock(ctx, send, declared.Acquire, lock, owner); err != nil {
-			return reply, err
-		}
-		_, _ = s.performOnPlainLock(ctx, send, declared.Release, lock, owner) // nobody needs this lock again
-		return reply, nil
+	if f == declared.Probe || f == declared.Try {
+		return s.tryLock(ctx, send, f, lock)
 	}
 	owner, _ := value.Int()
 	held := s.grants.of(owner)
@@ -120,6 +114,25 @@ func (s *System) performOnPlainLock(
 	reply.Revision, err = parseToken(token)
 	s.failure.note(err)
 	return reply, err
+}
+
+// tryLock acquires a lock for a new owner, and releases it. A probe uses a lock of its own.
+func (s *System) tryLock(ctx context.Context, send lockRequest, f, lock string) (histories.Reply, error) {
+	owner := histories.Int(s.probeValue())
+	if f == declared.Probe {
+		lock += "-" + owner.String()
+	}
+	_, err := s.performOnPlainLock(ctx, send, declared.Acquire, lock, owner)
+	if err == nil {
+		_, _ = s.performOnPlainLock(ctx, send, declared.Release, lock, owner) // No checker relies on this release.
+	}
+	switch {
+	case f == declared.Try && err == nil:
+		return histories.Reply{Value: histories.Int(histories.Word(declared.Free))}, nil
+	case f == declared.Try && errors.As(err, new(*histories.Refusal)):
+		return histories.Reply{Value: histories.Int(histories.Word(declared.Held))}, nil
+	}
+	return histories.Reply{}, err
 }
 
 // parseToken returns the number of a fencing token.

@@ -130,6 +130,8 @@ type Requests struct {
 	Reads map[string]*OwnRequest `yaml:"reads,omitempty"`
 
 	own []declared.Request
+	// forModel has the requests that need a value which no request keeps, so that only a model can send them.
+	forModel []declared.Request
 	// acquire has the key keep of the request that acquires a plain lock.
 	acquire SequenceStep
 }
@@ -333,6 +335,9 @@ func ParseTested(path string, data []byte, directory string) (*Spec, error) {
 	err = s.compileAll()
 	if err == nil && s.Directory == "" {
 		s.Directory, err = filepath.Abs(directory)
+	}
+	if err == nil {
+		err = s.readModel()
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, s.withLine(err))

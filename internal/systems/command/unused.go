@@ -56,7 +56,13 @@ func (s *Spec) checkKeysAreUsed() error {
 		return errors.New("authority: it has no effect, because no port has tls: true")
 	case s.Authority != "" && !authorityReference.MatchString(s.Authority):
 		return errors.New("authority: want a reference such as secret(file:authority.pem), so that no run saves the key")
-	case len(s.Protos) > 0 && !s.UsesGRPC():
+	case s.Traits.SnapshotMessage != "" && s.Traits.SnapshotDecoder != "":
+		return errors.New("snapshot-message: want either this key or snapshot-decoder")
+	case s.Traits.SnapshotMessage != "" && len(s.Protos) == 0:
+		return errors.New("snapshot-message: want the key protos too, with the file that declares this message")
+	case s.Traits.SnapshotMessage+s.Traits.SnapshotDecoder != "" && s.Package == "":
+		return errors.New("package: it is missing, but only a Go program in virtual time has its snapshots decoded")
+	case len(s.Protos) > 0 && !s.UsesProtos():
 		return errors.New("protos: it has no effect, because no request calls a gRPC method: remove it")
 	case len(s.Protos) == 0 && len(s.ProtoPaths) > 0:
 		return errors.New("proto-paths: it has no effect without the key protos: add that key, or remove this one")

@@ -15,7 +15,7 @@ var flagNames = map[string]string{
 	"--system": "--system", "--node-args": "--node-args",
 	"--consistency-models": "--consistency", "--nemesis-interval": "--nemesis-interval",
 	"--key-count": "--keys", "--max-writes-per-key": "--ops-per-key",
-	"--latency": "--link-delay", "--latency-dist": "", "--topology": "--settings",
+	"--latency": "--link-delay", "--latency-dist": "", "--topology": "--settings", "--availability": "--settings",
 }
 
 // logFlags have no value, and ask for what every run records.
@@ -33,7 +33,6 @@ var workloadNames = map[string]string{
 // Instead returns what replaces a flag of Maelstrom that [Arguments] has not translated; "" for any other flag.
 func Instead(flag string) string {
 	return map[string]string{
-		"availability":   "omit it; the summary has the outcomes of the operations",
 		"latency":        "use --link-delay, such as --link-delay 10ms",
 		"latency-dist":   "want constant, uniform or exponential, together with --system maelstrom",
 		"max-txn-length": "omit it; the workload chooses the length of each transaction",
@@ -157,8 +156,8 @@ func (t *translation) add(a argument, nodes int) {
 		if isNumber && number == 0 && t.isMaelstroms {
 			t.differences = append(t.differences, "--rate 0 means no limit, and not that there are no requests")
 		}
-	case "--topology":
-		value = "topology=" + value
+	case "--topology", "--availability":
+		value = strings.TrimPrefix(a.name, "--") + "=" + value
 	}
 	t.args = append(t.args, flagNames[a.name]+"="+value)
 }

@@ -33,6 +33,9 @@ func (t *test) recordMachines() {
 		t.phases.Env.LeaveUnchecked("the test is too long for the records of the Raft library and its state machines; " +
 			"lower --time-limit, --rate or --value-size")
 	}
+	if err := t.machines.DecodeError(); err != nil {
+		t.phases.Env.LeaveUnchecked("the states of the state machines were not compared: " + secrets.Hide(err.Error()))
+	}
 	if call, found := evidence.BlockedMachine(t.result.Stacks); found {
 		t.recordMachine(machines.Observation{
 			Key: evidence.MachineBlocked, Time: time.Now(), Text: call.Text, LookAt: call.LookAt,

@@ -17,7 +17,7 @@ func TestATestThatFillsTheRecordingOfItsLibraryIsUnknown(t *testing.T) {
 	testenv.Slow(t)
 	s := prepared(t)
 	s.watchdog = new(hooks.Watchdog)
-	s.machines = machines.Begin(0, func() bool { return true })
+	s.machines = machines.Begin(0, func() bool { return true }, machines.Decoder{})
 	s.recording = &observed.Recording{Records: make([]observed.Record, 1<<21)}
 	for !s.recording.IsFull() {
 		s.recording.Records = s.recording.Records[1:]

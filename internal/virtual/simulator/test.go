@@ -48,6 +48,7 @@ type test struct {
 	inherited []string
 
 	described *protocol.System
+	decoder   machines.Decoder
 	system    probe.System
 	hosts     *hosts
 	links     *network.Network
@@ -157,6 +158,10 @@ func (t *test) describe() (*protocol.System, error) {
 	if err := spec.SetTested(t.Settings); err != nil {
 		return nil, err
 	}
+	t.decoder.Method = spec.Traits.SnapshotDecoder
+	if t.decoder.Message, err = spec.SnapshotAsJSON(); err != nil {
+		return nil, err
+	}
 	return protocol.NewSystemOfFile(context.Background(), spec, t.Nodes)
 }
 
@@ -166,7 +171,7 @@ func (t *test) run() error {
 	t.phases = t.newPhases()
 	t.observeLibraries()
 	t.observeMessages()
-	t.machines = machines.Begin(uint64(t.LibrarySnapshots), t.history.HasBegun)
+	t.machines = machines.Begin(uint64(t.LibrarySnapshots), t.history.HasBegun, t.decoder)
 	host, err := t.network.NewHost(clusters.Client, filepath.Join(t.Scratch, clusters.Client), "", t.Seed)
 	if err != nil {
 		return err

@@ -79,6 +79,9 @@ func keyName(number int) string { return fmt.Sprint("k", number+1) }
 
 // RequestOf returns the name of the request of an operation; "" if it has none.
 func RequestOf(op *histories.Operation) (name string) {
+	if x, is := op.Exchange(); is {
+		return x.Request
+	}
 	if parts, _ := op.Input.Ints(); len(parts) > 0 && (op.F == declared.Change || op.F == declared.Read) {
 		name, _ = histories.TextOf(parts[0])
 	}
@@ -87,6 +90,9 @@ func RequestOf(op *histories.Operation) (name string) {
 
 // HasWorked reports whether a change has succeeded, or whether a read has found something.
 func HasWorked(op *histories.Operation) bool {
+	if x, is := op.Exchange(); is {
+		return x.Result == histories.Succeeded
+	}
 	return op.Type == histories.OK && !op.Output.Equal(histories.Int(0))
 }
 

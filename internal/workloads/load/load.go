@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/workloads/application"
+	"github.com/capsize-raft/capsize/internal/workloads/model"
 	"github.com/capsize-raft/capsize/internal/workloads/pairs"
 	"github.com/capsize-raft/capsize/internal/workloads/plainlock"
 	"github.com/capsize-raft/capsize/workloads"
@@ -37,7 +38,10 @@ type Options struct {
 	Queue    queue.Options
 	// Requests are the requests of an application.
 	Requests []declared.Request
-	Lock     declared.Lock
+	// Model is zero unless the system file has one. ModelRequests are the requests that it may judge.
+	Model         declared.Source
+	ModelRequests []declared.Request
+	Lock          declared.Lock
 	// Placement is nil if the system has one Raft group.
 	Placement *Placement `json:"-"`
 }
@@ -78,6 +82,7 @@ var Workloads = map[string]func(Options) (workloads.Workload, error){
 	declared.Pairs: func(o Options) (workloads.Workload, error) {
 		return &pairs.Workload{Requests: o.Requests}, nil
 	},
+	declared.Model:     func(o Options) (workloads.Workload, error) { return model.New(o.Model, o.ModelRequests) },
 	declared.PlainLock: func(o Options) (workloads.Workload, error) { return plainlock.Workload{Lock: o.Lock}, nil },
 }
 

@@ -28,6 +28,9 @@ func (Holders) Name() string { return "leases" }
 
 // Check compares each grant with the holds that have not ended.
 func (h Holders) Check(ctx context.Context, run *checkers.Run) checkers.Result {
+	if denied, exists := heldByNobody(run); exists {
+		return denied
+	}
 	lease := h.Lease
 	var premise checkers.Premise
 	switch {

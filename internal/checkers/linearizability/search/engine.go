@@ -38,15 +38,22 @@ type looseEnds interface {
 	worth(operation int) bool
 }
 
+// branching is implemented by states in which a step may have several results.
+type branching interface {
+	// alternatives returns the states for which the result of a step stands, or nil if it is a single one.
+	alternatives(result int32) []int32
+}
+
 // The remaining operations are in two lists: the required ones as events in order of time, as in Porcupine,
 // and the optional ones by their call. The event of a call is twice the operation's number, that of a return
 // is one more.
 
 type engine struct {
-	times  []interval
-	states states
-	loose  looseEnds // nil: unfinished operations are required, too
-	limits Limits
+	times     []interval
+	states    states
+	loose     looseEnds // nil: unfinished operations are required, too
+	branching branching // nil: each step has one result
+	limits    Limits
 
 	next, previous []int32 // by event: its neighbours in the list
 	main, ends     int32   // heads of the lists of required and of optional events
@@ -67,6 +74,7 @@ type frame struct {
 	operation int32
 	before    int32 // the state before it
 	only      bool  // no alternative needs to be tried
+	branches  bool  // the operation may lead to further states here
 }
 
 func newEngine(times []interval, s states, limits Limits) *engine {
@@ -192,6 +200,10 @@ func (e *engine) try(event int32) int32 {
 	set := e.set.with(e.marks[operation])
 	next, ok := e.states.step(e.state, operation, set)
 	optional := e.optional(operation)
+	branches := false
+	if ok && e.branching != nil {
+		next, branches = e.untried(next, set, optional)
+	}
 	if !ok || optional && next == e.state {
 		return e.next[event]
 	}
@@ -202,7 +214,7 @@ func (e *engine) try(event int32) int32 {
 		}
 		return e.next[event]
 	}
-	e.frames = append(e.frames, frame{int32(operation), e.state, only})
+	e.frames = append(e.frames, frame{int32(operation), e.state, only, branches})
 	e.set, e.state = set, next
 	e.unlink(event)
 	if !optional {
@@ -213,6 +225,22 @@ func (e *engine) try(event int32) int32 {
 		e.loose.placed(operation)
 	}
 	return e.next[e.main]
+}
+
+// untried returns the first state among the results of a step that the search has not reached with these operations,
+// and reports whether others follow. If there is none, it returns the last one.
+func (e *engine) untried(result int32, set mark, isOptional bool) (next int32, hasMore bool) {
+	all := e.branching.alternatives(result)
+	if all == nil {
+		return result, false
+	}
+	for _, next := range all[:len(all)-1] {
+		isUseless := isOptional && next == e.state
+		if !isUseless && !e.tried.has(len(e.frames)+1, set.with(ofState(next))) {
+			return next, true
+		}
+	}
+	return all[len(all)-1], false
 }
 
 // back removes the last operation from the order and returns where to look for another one in its
@@ -231,6 +259,9 @@ func (e *engine) back() (at int32, found bool) {
 		e.relink(event)
 		if e.loose != nil {
 			e.loose.taken(operation)
+		}
+		if last.branches {
+			return event, true
 		}
 		if !last.only {
 			return e.next[event], true

@@ -2,6 +2,8 @@ package search
 
 import (
 	"github.com/anishathalye/porcupine"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // modelStates stores the states of a Porcupine model, each once and with a number.
@@ -15,7 +17,11 @@ type modelStates struct {
 	numbers    map[any]int32    // if equal is nil
 	newest     map[uint64]int32 // else: hash to its newest state
 	older      []int32          // by state: an older one with the same hash, or -1
-	stepping   bool             // the model is running, so a panic is its own
+	// split has the alternatives of the states that stand for several. The search returns to the step that has led to
+	// such a state for each of them, so results has it by the earlier state and the operation.
+	split    map[int32][]int32
+	results  map[[2]int32]int32
+	stepping bool // the model is running, so a panic is its own
 }
 
 func (m *modelStates) begin(model porcupine.Model) {
@@ -32,6 +38,9 @@ func (m *modelStates) begin(model porcupine.Model) {
 func (m *modelStates) first() int32 { return 0 }
 
 func (m *modelStates) step(state int32, operation int, set mark) (int32, bool) {
+	if result, isKnown := m.results[[2]int32{state, int32(operation)}]; isKnown {
+		return result, true
+	}
 	op := &m.operations[operation]
 	m.stepping = true
 	ok, next := m.do(m.known[state], op.Input, op.Output)
@@ -39,9 +48,17 @@ func (m *modelStates) step(state int32, operation int, set mark) (int32, bool) {
 	if ok && !m.same(state, next) {
 		number = m.number(next, set)
 	}
+	if uncertain, is := next.(Uncertain); is && number != state && m.split != nil {
+		if all := uncertain.Alternatives(); len(all) > 1 {
+			m.split[number] = lists.Map(all, func(one any) int32 { return m.number(one, set) })
+			m.results[[2]int32{state, int32(operation)}] = number
+		}
+	}
 	m.stepping = false
 	return number, ok
 }
+
+func (m *modelStates) alternatives(result int32) []int32 { return m.split[result] }
 
 func (m *modelStates) changesNothing(operation int) bool {
 	return m.reads != nil && m.reads(m.operations[operation].Input)

@@ -65,6 +65,13 @@ type Model struct {
 	Optional bool
 }
 
+// Uncertain is a state that stands for one or more others, because the model allows several results of a step.
+// [Check] follows each of them by itself, since the same state is reached in many orders, but the same set is not.
+type Uncertain interface {
+	// Alternatives returns those states, which stand only for themselves. They must be comparable with ==.
+	Alternatives() []any
+}
+
 // Result is the result of a search.
 type Result struct {
 	Outcome Outcome
@@ -99,7 +106,13 @@ func Check(ctx context.Context, model Model, operations []porcupine.Operation, l
 	if model.Optional {
 		all = optional{m}
 	}
-	result, state := newEngine(times, all, limits).run(ctx)
+	e := newEngine(times, all, limits)
+	if _, is := m.known[0].(Uncertain); is {
+		m.split = make(map[int32][]int32)
+		m.results = make(map[[2]int32]int32)
+		e.branching = m
+	}
+	result, state := e.run(ctx)
 	result.State = m.known[state]
 	return result
 }

@@ -45,6 +45,15 @@ func (t *tried) add(size int, m mark) bool {
 	return added
 }
 
+// has reports whether the mark of a set of size operations was added.
+func (t *tried) has(size int, m mark) bool {
+	part := &t.bySize[size/sizesTogether][m.high>>(64-tableBits)]
+	if m == (mark{}) {
+		return part.zero
+	}
+	return len(part.slots) > 0 && part.slots[part.place(m)] == m
+}
+
 // table is a set of marks: open addressing with linear probing, at most three quarters full. The mark of
 // all zeros means an empty slot, so it is stored separately.
 type table struct {
@@ -72,17 +81,21 @@ func (t *table) add(m mark) bool {
 	return true
 }
 
-func (t *table) put(m mark) bool {
+// place returns the slot that has a mark, or else the empty one in which it belongs.
+func (t *table) place(m mark) uint64 {
 	last := uint64(len(t.slots) - 1)
-	for i := m.low & last; ; i = (i + 1) & last {
-		switch t.slots[i] {
-		case m:
-			return false
-		case mark{}:
-			t.slots[i] = m
-			return true
-		}
+	i := m.low & last
+	for t.slots[i] != m && t.slots[i] != (mark{}) {
+		i = (i + 1) & last
 	}
+	return i
+}
+
+func (t *table) put(m mark) bool {
+	slot := &t.slots[t.place(m)]
+	isNew := *slot != m
+	*slot = m
+	return isNew
 }
 
 func (t *table) grow() {

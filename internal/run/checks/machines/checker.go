@@ -75,7 +75,8 @@ func (o Observation) Guesses() []aside.Observation {
 	remedy := "add it to `local-fields` if that is intended; a bug is proven only by a read whose answer differs"
 	subjects := lists.Map(o.Fields, func(field string) string { return field + " differs between the state machines" })
 	if len(subjects) == 0 {
-		remedy = "add a read that shows the data, and pass `--library-snapshots 0` if the snapshots are right"
+		remedy = "if the snapshots are binary, " + decoderAdvice + "; or add a read that shows the data, and pass " +
+			"`--library-snapshots 0` if the snapshots are right"
 		subjects = []string{"the comparison of the state machines has a warning that names no field"}
 	}
 	return lists.Map(subjects, func(subject string) aside.Observation {

@@ -125,7 +125,7 @@ func (c *comparison) compareRepeated(records []*record) {
 		for _, d := range c.differences(&content{data: one.data}, &content{data: one.later}) {
 			c.varying[d.field()] = true
 			if d.isOfBytes() {
-				c.noteLimit(one, "their snapshots are neither JSON nor gob, and two snapshots of one state differ")
+				c.noteLimit(one, "their snapshots are neither JSON nor gob, and two snapshots of one state differ; "+decoderAdvice)
 			}
 			if !d.isOrder() && c.isFirst(evidence.SnapshotsVary, d) {
 				c.note(evidence.SnapshotsVary, one, "what changes the state outside of "+one.machine.functions.Apply,

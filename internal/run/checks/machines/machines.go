@@ -34,6 +34,9 @@ import (
 type Recording struct {
 	threshold uint64
 	hasBegun  func() bool
+	decoder   Decoder
+	// decodeError is the first error of the decoder.
+	decodeError error
 
 	// mu is never held while time passes.
 	mu      sync.Mutex
@@ -114,8 +117,8 @@ var current *Recording
 
 // Begin begins the recording of a test, in which the libraries take a snapshot after a number of entries. With 0 it
 // only notes whether there are state machines. hasBegun reports whether the cluster has formed.
-func Begin(threshold uint64, hasBegun func() bool) *Recording {
-	current = &Recording{threshold: threshold, hasBegun: hasBegun}
+func Begin(threshold uint64, hasBegun func() bool, decoder Decoder) *Recording {
+	current = &Recording{threshold: threshold, hasBegun: hasBegun, decoder: decoder}
 	if threshold > 0 { // a new map takes a random number, which would change the tests that were saved without it
 		current.running = make(map[instance]*Machine)
 		current.firstStates = make(map[position][]byte)
@@ -166,11 +169,12 @@ type Functions struct{ Apply, Snapshot, Persist, Restore string }
 // Machine is the state machine of one Raft group in one process. Its methods are for the goroutine that applies the
 // entries, except for those of a [Snapshot].
 type Machine struct {
-	recording *Recording
-	node      string
-	group     uint64
-	functions Functions
-	save      func(io.Writer) error // nil: its states are not compared
+	recording   *Recording
+	application any
+	node        string
+	group       uint64
+	functions   Functions
+	save        func(io.Writer) error // nil: its states are not compared
 
 	// index is the last entry that this process has applied.
 	index uint64
@@ -206,7 +210,7 @@ func New(application any, group uint64, functions Functions, save func(io.Writer
 		*name = strings.TrimPrefix(owner+"."+*name, ".")
 	}
 	node, _ := os.Hostname() // the simulated kernel always answers
-	return r.start(&Machine{node: node, group: group, functions: functions, save: save})
+	return r.start(&Machine{application: application, node: node, group: group, functions: functions, save: save})
 }
 
 // start adds a machine, whose store may have all that the earlier machines of its node had.
@@ -247,7 +251,7 @@ func (m *Machine) WillApply(index uint64, command []byte) {
 // checkRestore takes the state after a snapshot was loaded. It waits for the next entry, because the application may
 // not be ready before.
 func (m *Machine) checkRestore() {
-	loaded := m.loaded
+	loaded := m.decoded(m.loaded)
 	m.loaded = nil
 	if loaded == nil {
 		return
@@ -353,7 +357,7 @@ func (m *Machine) state() []byte {
 	if state == nil {
 		r.limit = "a snapshot exceeds 4 MiB"
 	}
-	return state
+	return m.decoded(state)
 }
 
 // Snapshot is a snapshot that the library is taking.
@@ -378,10 +382,13 @@ func (s *Snapshot) Persist(write func(copied io.Writer) error) error {
 	later := written.content()
 	r := s.machine.recording
 	r.snapshots = append(r.snapshots, writtenSnapshot{crc32.ChecksumIEEE(later), s.machine.mayHave})
-	if err == nil && s.state != nil && later != nil && s.machine.index > s.index {
+	if err != nil || s.state == nil || s.machine.index <= s.index {
+		return err
+	}
+	if later := s.machine.decoded(later); later != nil {
 		s.machine.addIfDifferent(record{kind: persisted, index: s.index, data: s.state, later: later})
 	}
-	return err
+	return nil
 }
 
 // Release must be called when the library no longer needs the snapshot.

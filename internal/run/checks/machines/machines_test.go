@@ -137,7 +137,7 @@ func (c *counter) start(r *Recording) {
 func compared(t *testing.T, has string, localFields ...string) []Observation {
 	t.Helper()
 	const snapshotAt, last = 100, 500
-	recording := Begin(10, func() bool { return true })
+	recording := Begin(10, func() bool { return true }, Decoder{})
 	var snapshot strings.Builder
 	for node := range 3 {
 		c := &counter{node: node, has: has, random: rand.New(rand.NewPCG(1, uint64(node)))}
@@ -248,7 +248,7 @@ func TestAnotherOrderAfterARestoreIsAWarningOnlyIfSnapshotsKeepTheirOrder(t *tes
 				_, err := io.ReadAll(from)
 				return err
 			}
-			recording := Begin(10, func() bool { return true })
+			recording := Begin(10, func() bool { return true }, Decoder{})
 			machine := recording.start(&Machine{node: "n1", group: 1, save: save})
 			if err := machine.Restore(strings.NewReader(unknownFormat+"red blue"), load); err != nil {
 				t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/base/sizes"
 	"github.com/capsize-raft/capsize/internal/faults/faultspec"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/script/rules"
@@ -207,6 +208,10 @@ func (s *Source) nextWorkloads(system *explore.System) []string {
 	hasFirstAbsences := system.WantsAbsences && s.subject.DrawnTests == s.subject.Timing.AbsencesAt[0]
 	if hasFirstAbsences && slices.Contains(system.Workloads, "watch") {
 		return []string{"watch"}
+	}
+	if slices.Contains(system.Workloads, declared.Model) {
+		// The user's own promises get at least half of the tests.
+		return slices.Concat(system.Workloads, slices.Repeat([]string{declared.Model}, len(system.Workloads)))
 	}
 	return withMoreWatches(system.Workloads)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/plans/plankey"
 	"github.com/capsize-raft/capsize/internal/search/explore"
 	"github.com/capsize-raft/capsize/internal/search/sources"
@@ -50,8 +51,23 @@ const (
 	denseWorth, denseElections, denseVariety  = 5, 6, 60
 )
 
-// Offers returns the next test, unless the rest of the budget is too short for any.
+// modelFactor raises the worth of the tests of a system with a model, because no script sends the requests in which an
+// application keeps its own promises.
+const modelFactor = 4
+
+// Offers returns the next tests.
 func (s *Source) Offers() []sources.Offer {
+	offers := s.offers()
+	if s.subject.Plan.Workload == declared.Model {
+		for i := range offers {
+			offers[i].Worth *= modelFactor
+		}
+	}
+	return offers
+}
+
+// offers returns nothing if the rest of the budget is too short for any test.
+func (s *Source) offers() []sources.Offer {
 	if s.subject.Left() <= s.progress.MeanOverhead()+s.subject.Timing.ShortestTest {
 		return nil
 	}
