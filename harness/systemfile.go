@@ -17,8 +17,7 @@ func (p *resolvedPlan) validateSystemFile() error {
 		return nil
 	}
 	spec := p.system.file
-	err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds(), p.checkModel())
-	if err != nil {
+	if err := cmp.Or(spec.Check(Workloads()), checkModels(spec.Consistency), p.checkKnownKinds()); err != nil {
 		return invalid("system-file", p.SystemFile, err.Error())
 	}
 	return nil

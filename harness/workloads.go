@@ -52,6 +52,9 @@ func (p *resolvedPlan) makeWorkload() (workloads.Workload, error) {
 	if !known {
 		return nil, fmt.Errorf("this version of Capsize does not have the workload %q", p.Workload)
 	}
+	if err := p.checkModel(); err != nil {
+		return nil, invalid("system-file", p.SystemFile, err.Error())
+	}
 	workload, err := make(p)
 	if err = cmp.Or(err, p.placement().Check()); err != nil {
 		return nil, invalid("workload", p.Workload, err.Error())

@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
 
@@ -26,7 +27,9 @@ func (r *Run) explanation() string {
 		return ""
 	}
 	if result := r.deciding(); result != nil && result.EffectiveVerdict() == checkers.Invalid {
-		if all := checkers.Conflicts(*result); len(all) > 0 && len(reasons(all[0])) > 0 {
+		all := checkers.Conflicts(*result)
+		hasOwnReason := result.Checker == declared.Model
+		if len(all) > 0 && len(reasons(all[0])) > 0 && !hasOwnReason {
 			return ""
 		}
 	}

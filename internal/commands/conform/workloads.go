@@ -124,7 +124,7 @@ func judgeSensitivity(byRequest map[string]model.Sensitivity) (Outcome, string) 
 	}
 	seen := fmt.Sprintf("the model accepts the real answers, and refuses %d of %d changed ones", all.Refused, all.Tried)
 	if len(unchecked) > 0 {
-		seen += ", but no changed answer to " + lists.And(unchecked)
+		seen += "; it has refused nothing in its function for " + lists.And(unchecked)
 	}
 	return Kept, seen
 }

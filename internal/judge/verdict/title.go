@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/checkers/statistics"
 	"github.com/capsize-raft/capsize/internal/judge/causes"
 	"github.com/capsize-raft/capsize/internal/judge/timeline"
+	"github.com/capsize-raft/capsize/internal/nodes/declared"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/follow"
@@ -105,6 +106,9 @@ func onlyVoterAt(t *timeline.Timeline, at time.Duration) (voter string, lastChan
 func undecidedTitle(result *checkers.Result) string {
 	if result.Incomplete {
 		return "No violation was found, but the check is incomplete"
+	}
+	if result.Checker == declared.Model && result.Mistake != "" {
+		return "The model has an error, or does not match the system"
 	}
 	switch result.Checker {
 	case new(coverage.Faults).Name(), new(coverage.Coverage).Name():

@@ -164,7 +164,8 @@ func (m *Model) covered(all []declared.Request) (map[string]declared.Request, er
 		case r.UsesKey:
 			byName[r.Name] = r
 		case err == nil:
-			return nil, fmt.Errorf("%s: the request %s must have {{.Key}}, because a model describes one key", m.file, r.Name)
+			return nil, fmt.Errorf("the request %s must have {{.Key}}, because %s describes one of many independent "+
+				"objects, each of which begins empty", r.Name, m.file)
 		}
 		if len(r.Needs) > 0 && m.next == nil {
 			return nil, fmt.Errorf("%s: the request %s needs the value %q: add a function %s that passes it", m.file, r.Name,
