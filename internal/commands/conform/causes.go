@@ -59,6 +59,9 @@ func (b *bench) test(ctx context.Context, g guarantee, earlier []Finding) Findin
 	if b.isSilent {
 		b.outage = g.name
 	}
+	if b.isSilent && role != "restart" { // The test may have passed until its fault was healed.
+		f.Meaning = "every node serves again after a fault, also after it was killed and restarted"
+	}
 	if g.name == dataGuarantee && b.Described && b.Storage == nil {
 		f.Outcome, f.Seen = result(Untested, "a system file without `data` claims no durability; %s", f.Seen)
 	}

@@ -15,6 +15,8 @@ import (
 // Case holds the parameters of a test that can be reduced.
 type Case struct {
 	Steps []schedule.Step
+	// Script is the name of the script that chooses the operations and the faults, if the test has one.
+	Script string `json:",omitempty"`
 	// TimeLimit is how long the clients run.
 	TimeLimit time.Duration
 	Nodes     int
@@ -30,6 +32,9 @@ type Case struct {
 
 // String describes the size of the case in one line.
 func (c Case) String() string {
+	if c.Script != "" {
+		return fmt.Sprintf("the script %s, which chooses its own faults and operations; nodes: %d", c.Script, c.Nodes)
+	}
 	rate := "unlimited"
 	if c.Rate > 0 {
 		rate = fmt.Sprint(math.Round(10*c.Rate) / 10)

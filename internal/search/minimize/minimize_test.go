@@ -201,3 +201,9 @@ func TestSuspectsAreTriedFirstAndWrongOnesDoNoHarm(t *testing.T) {
 		})
 	}
 }
+
+func TestAScriptIsNotSaidToHaveNoFaults(t *testing.T) {
+	if got := (Case{Script: "late-vote", Nodes: 3}).String(); strings.Contains(got, "faults: 0") {
+		t.Error(got)
+	}
+}

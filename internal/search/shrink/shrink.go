@@ -254,7 +254,7 @@ func open(dir rundir.Directory, options Options, progress io.Writer) (*search, m
 	s.loadFailure(dir, judgement, faults.Steps)
 	return s, minimize.Case{
 		Steps: faults.Steps, TimeLimit: plan.TimeLimit, Nodes: plan.Nodes, Concurrency: plan.Concurrency,
-		Keys: plan.Keys, Rate: plan.Rate,
+		Keys: plan.Keys, Rate: plan.Rate, Script: cmp.Or(faults.Script, new(schedule.Script)).Rule,
 	}, nil
 }
 
