@@ -33,6 +33,8 @@ type Digest struct {
 	OK       int            `json:"ok"`                 // operations that succeeded
 	HasKnown bool           `json:"hasKnown,omitempty"` // it has met a known finding of its system file
 	Job      Job            `json:"job,omitzero" mask:"-"`
+	// Rule is the name of the script that the run has played, if it has played one.
+	Rule string `json:"rule,omitempty" mask:"-"`
 	// Damaged: digest.json is incomplete, as after a full disk. The fields are from the run's other files.
 	Damaged bool `json:"-"`
 	Measures

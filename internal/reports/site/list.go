@@ -150,7 +150,7 @@ func (r *Run) contains(words []string) bool {
 	if len(words) == 0 {
 		return true
 	}
-	text := strings.ToLower(fmt.Sprintln(r.Path, r.ID, r.Name, r.State(), r.Title, r.Kind, r.Headline, r.System,
+	text := strings.ToLower(fmt.Sprintln(r.Path, r.ID, r.Name, r.Rule, r.State(), r.Title, r.Kind, r.Headline, r.System,
 		r.Release, r.Workload, r.Cluster, r.Seed, r.Capsize, r.FaultNames(), r.By))
 	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }
