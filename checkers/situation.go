@@ -9,6 +9,7 @@ import (
 
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
+	"github.com/capsize-raft/capsize/internal/base/words"
 )
 
 // Situation has the faults and leaders at the time of a violation.
@@ -34,8 +35,12 @@ func SituationOf(run *Run, from, to time.Duration) *Situation {
 		until := "on"
 		if healed.Happened() && healed.Time <= to {
 			until = "to " + Clock(healed.Time)
+		} else if healing := step.First(histories.Heal); healing.Happened() && healing.Time <= to {
+			// A node that was killed may answer long before its healing is confirmed.
+			until = "until its healing, which began at " + Clock(healing.Time)
 		}
-		s.Faults = append(s.Faults, fmt.Sprintf("%s (from %s %s)", described(began.Fault), Clock(began.Time), until))
+		fault := described(began.Fault, run.Nodes)
+		s.Faults = append(s.Faults, fmt.Sprintf("%s (from %s %s)", fault, Clock(began.Time), until))
 	}
 	// leads has what each node claims.
 	leads := make(map[string]string)
@@ -101,8 +106,11 @@ func (v Violation) SituationIn(run *Run) *Situation {
 	return s
 }
 
-// described returns a fault as the run's progress line does.
-func described(f *histories.Fault) string {
+// described returns a fault with its target. It says in words which of the nodes a partition separates.
+func described(f *histories.Fault, nodes []string) string {
+	if links := words.Links(nodes, f.Cut); links != words.Links(nodes, nil) {
+		return f.Title() + ": " + links
+	}
 	if f.Detail == "" {
 		return f.Title() + " " + strings.Join(f.Nodes, " ")
 	}

@@ -41,3 +41,18 @@ func TestASituationHasTheFaultsAndLeadersOfItsTime(t *testing.T) {
 		}
 	}
 }
+
+func TestAFaultWhoseHealingHasBegunIsNotSaidToGoOn(t *testing.T) {
+	kill := func(at time.Duration, phase histories.Phase) histories.Event {
+		fault := &histories.Fault{ID: 1, Name: "kill", Phase: phase, Nodes: []string{"n1"}}
+		return histories.Event{Time: at * time.Second, Process: histories.Nemesis, Fault: fault}
+	}
+	run := &Run{History: []histories.Event{kill(1, histories.TookEffect), kill(3, histories.Heal), kill(9, histories.Healed)}}
+	for at, want := range map[time.Duration]string{
+		2: "kill n1 (from 1.000 s on)", 4: "kill n1 (from 1.000 s until its healing, which began at 3.000 s)",
+	} {
+		if got := SituationOf(run, 0, at*time.Second).Faults; !slices.Equal(got, []string{want}) {
+			t.Errorf("at %d s: got %q, want %q", at, got, want)
+		}
+	}
+}
