@@ -39,6 +39,9 @@ func (f *simulateFlags) debugSupervised(cmd *cobra.Command, plan harness.Plan, s
 		return err
 	}
 	cause := report.Cause()
+	if len(report.Moments) > 0 { // The report has named this call.
+		cause.Began, cause.Affected = report.Moments[0].At, report.Moments[0].Node
+	}
 	at := f.debugAt
 	if !cmd.Flags().Changed("debug-at") {
 		at = cmp.Or(cause.Began, cause.At)

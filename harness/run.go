@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/secrets"
 	"github.com/capsize-raft/capsize/internal/deploy"
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -50,6 +51,8 @@ type RunOptions struct {
 
 	// questions is nil unless the run is a control. It is a pointer so that options can be compared.
 	questions *[]aside.Observation
+	// watch is nil unless the run repeats a failed one to find the code of its cause.
+	watch *calls.Watch
 }
 
 // RunResult is a run that was judged.
@@ -110,6 +113,9 @@ func (o RunOptions) Run(ctx context.Context, given Plan) (result RunResult, err 
 	}
 	if err == nil {
 		result, err = o.controlModel(ctx, given, result)
+	}
+	if err == nil && !o.OmitReports {
+		result = o.withMoments(ctx, result)
 	}
 	result.HasNewLimits = isRepeated
 	return result, err

@@ -91,7 +91,7 @@ func TestFactsOfEarlierVersionsKeepTheirMeaning(t *testing.T) {
 			slices.Contains([]string{
 				"RoleLine", "VoteLine", "ApplyLine", "VoteLineAfterSync", "Groups", "Checksums", "Program", "Refusal", "Conditions", "SetupFailed",
 				"Promises", "StatusAdvice", "FormsCluster", "WorkingCopy", "Shared", "Controls", "Changed", "Origin", "Shrunk",
-				"ModelMistake",
+				"ModelMistake", "Moments",
 			}, field.Name)
 		if value.IsZero() != isNew {
 			t.Errorf("%s is %v", field.Name, value)

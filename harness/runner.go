@@ -71,6 +71,11 @@ func (Runner) Redraw(dir Directory) (*Judgement, *results.Run, error) {
 	return judgement, &report.Run, nil
 }
 
+// Locate implements [trial.Locator].
+func (r Runner) Locate(ctx context.Context, failed *results.Run) (isFound bool, err error) {
+	return RunOptions{Session: r.Session}.locate(ctx, failed)
+}
+
 func (r Runner) options(t trial.Test) RunOptions {
 	options := RunOptions{
 		Session: r.Session, Installed: !r.IsStandalone, OmitReports: !r.IsStandalone,

@@ -180,6 +180,7 @@ func (r *run) supervise(ctx context.Context, task supervisedTask, complete nemes
 	}
 	j.Trace = os.Getenv(traceVariable)
 	j.Inspection = r.inspection
+	j.Watch = r.options.watch
 	if err := r.Recorder.Close(); err != nil {
 		return 0, err
 	}
@@ -201,6 +202,7 @@ func (r *run) supervise(ctx context.Context, task supervisedTask, complete nemes
 	if err != nil {
 		return result.Elapsed, err
 	}
+	observed.Moments = result.Moments
 	r.Update(func(f *rundir.Facts) { *f = withObservations(*f, observed) })
 	return result.Elapsed, nil
 }

@@ -196,6 +196,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	r.recordCommit()
 	result, err := built.Run(ctx, r.virtualJob(complete))
 	r.code = result.Code
+	err = cmp.Or(err, addSource(result.Moments, built))
 	facts.Go = result.Go
 	facts.Virtual = result.Virtual
 	facts.Observed = result.Observed
@@ -204,6 +205,7 @@ func (virtualTime) execute(ctx context.Context, r *run, planned nemesis.Schedule
 	r.Update(func(f *rundir.Facts) {
 		f.Notes = slices.Concat(f.Notes, result.Notes, facts.Limits)
 		f.SetupFailed = result.SetupFailed
+		f.Moments = result.Moments
 	})
 	if result.Stacks != "" {
 		const name = "goroutines.txt"
@@ -228,7 +230,7 @@ func (r *run) virtualJob(complete nemesis.Schedule) protocol.Job {
 	p := r.plan
 	job := protocol.Job{
 		Plan: r.phasesPlan(), Faults: complete, WorkloadOptions: p.loadOptions(), Start: p.system.file.VirtualStart(),
-		SecretFiles: secrets.Files(), History: r.Dir.History(), NodeDir: make(map[string]string),
+		SecretFiles: secrets.Files(), History: r.Dir.History(), NodeDir: make(map[string]string), Watch: r.options.watch,
 	}
 	if p.HasSystemFile() {
 		job.SystemFile = r.Dir.System()

@@ -66,11 +66,12 @@ var partWords = map[causes.Part]string{
 		"operation of the proof was sent again",
 	causes.AcknowledgedWrite: "whether a write is acknowledged before its commit, and whether the state machine " +
 		"keeps it",
-	causes.Execution:     "how the state machine executes and repeats the operations of the proof",
-	causes.WaitForCommit: "whether the server waits for the commit of a change before it answers",
-	causes.CommitCount:   "how many acknowledgements a leader needs for a commit",
-	causes.SyncOfVote:    "whether the vote and the term are synced before a node answers, and restored at a start",
-	causes.VoteCount:     "whether a candidate counts only votes of its current term, and a node votes once in a term",
+	causes.Execution:        "how the state machine executes and repeats the operations of the proof",
+	causes.WaitForCommit:    "whether the server waits for the commit of a change before it answers",
+	causes.ApplyAfterCommit: "whether a leader applies an entry before its commit, and keeps it after it is replaced",
+	causes.CommitCount:      "how many acknowledgements a leader needs for a commit",
+	causes.SyncOfVote:       "whether the vote and the term are synced before a node answers, and restored at a start",
+	causes.VoteCount:        "whether a candidate counts only votes of its current term, and a node votes once in a term",
 	causes.DeterminismAndRestore: "whether applying an entry is deterministic, and whether a snapshot restores " +
 		"the same state",
 	causes.Determinism: "whether applying an entry is deterministic",

@@ -103,6 +103,7 @@ func (d *pageData) explain(files *nodeFiles) {
 			d.Cause.Section, first.First, first.Told = "invariant-1", true, c.Finding == first.Explanation
 		}
 	}
+	d.Code = d.momentViews()
 	d.Quotes = d.logQuotes()
 	d.Conditions = d.conditions()
 	d.Story = viewStory(d.failureStory())

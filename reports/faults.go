@@ -61,9 +61,17 @@ func (f *faultView) inWords() string {
 	}
 	sides := f.sides()
 	if len(sides) < 2 {
-		return f.Name + " " + cmp.Or(f.Detail, f.Whom())
+		return f.withDetail()
 	}
 	return f.Name + " of " + lists.Join(sides, " from ", lists.And)
+}
+
+// withDetail names the fault with its detail, or else with its target.
+func (f *faultView) withDetail() string {
+	if f.Params["kind"] == "links" && f.Detail != "" { // This detail is a clause.
+		return f.Name + " (" + f.Detail + ")"
+	}
+	return strings.TrimSpace(f.Name + " " + cmp.Or(f.Detail, f.Whom()))
 }
 
 // sides returns the groups of nodes that a partition separates, the smallest first; nil if any of them overlap.

@@ -3,8 +3,11 @@ package reports
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 
+	"github.com/capsize-raft/capsize/internal/base/files"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
@@ -12,6 +15,18 @@ import (
 type annotation struct {
 	level, title string
 	lines        []string
+	// file and line are the place in the source to which the annotation points. They may be empty.
+	file, line string
+}
+
+// inWorkspace returns the path of a file in the job's checkout, and reports whether that has such a file.
+func inWorkspace(file string) (path string, exists bool) {
+	absolute, err := filepath.Abs(file)
+	if err != nil || file == "" {
+		return "", false
+	}
+	path, err = filepath.Rel(os.Getenv("GITHUB_WORKSPACE"), absolute)
+	return filepath.ToSlash(path), err == nil && filepath.IsLocal(path) && files.Exists(absolute)
 }
 
 // WriteAnnotations writes what has failed or is undecided as workflow commands of GitHub Actions.
@@ -22,7 +37,11 @@ func WriteAnnotations[R Tested](w io.Writer, result R) error {
 	var text strings.Builder
 	for _, a := range testedDocumentOf(result).annotations() {
 		lines := lists.Join(a.lines, "\n", func(line string) string { return safeLine(line, 2000) })
-		fmt.Fprintf(&text, "::%s title=%s::%s\n", a.level, property.Replace(safeLine(a.title, 200)), data.Replace(lines))
+		properties := "title=" + property.Replace(safeLine(a.title, 200))
+		if path, exists := inWorkspace(a.file); exists {
+			properties += ",file=" + property.Replace(safeLine(path, 500)) + ",line=" + property.Replace(safeLine(a.line, 10))
+		}
+		fmt.Fprintf(&text, "::%s %s::%s\n", a.level, properties, data.Replace(lines))
 	}
 	_, err := io.WriteString(w, text.String())
 	return err

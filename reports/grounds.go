@@ -44,6 +44,7 @@ var groundWords = map[causes.Ground]string{
 	causes.LikelyByFiles:        "likely: the nodes' files were searched for the key",
 	causes.LikelyUnsynced:       "likely: a power failure discards only what was not synced",
 	causes.PossiblySnapshot:     "possible: a snapshot may have become the state of %s in between",
+	causes.PossiblyByOrigin:     "possible: %s differs from a node whose state nothing was seen to replace",
 	causes.PossiblyNeededNode:   "possible: the cluster had accepted a write with %s",
 	causes.PossiblyWrongState:   "possible: that answer was right if the node which returned the value has a wrong state",
 	causes.PossiblyByTraces:     "possible: no violation of Raft's invariants was found in the nodes' traces",

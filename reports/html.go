@@ -82,6 +82,7 @@ type pageData struct {
 	Sentence   string // the heading
 	Rest       string
 	Cause      *causeView
+	Code       []momentView
 	Crash      *crash   // that the title is about
 	Notes      []string // those of the run, without the output of that crash
 	Quotes     []logQuote

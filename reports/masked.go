@@ -47,6 +47,7 @@ func (r *Run) masked() *Run {
 	shown.Advice = secrets.Rewrite(r.Advice, hide)
 	shown.Conditions = secrets.Rewrite(r.Conditions, hide)
 	shown.Shared = secrets.Rewrite(r.Shared, hide)
+	shown.Moments = secrets.Rewrite(r.Moments, hide)
 	shown.Results = secrets.Rewrite(r.Results, hide)
 	shown.History = secrets.RewriteTexts(r.History, hide)
 	shown.happened = shown.timeline()

@@ -104,9 +104,11 @@ func TestANightSaysFirstWhatIsNewAndHowOftenItComes(t *testing.T) {
 	}
 	for name, report := range map[string]string{"page": page, "summary": summary, "text": text} {
 		report = strings.ReplaceAll(strings.ReplaceAll(report, `\`, ""), "<wbr>", "")
-		if before, verdict, _ := strings.Cut(report, "\nINVALID"); name == "text" { // a terminal has the verdict last
-			report = verdict + before
-			lacks(t, verdict, "raftnode-register-pause")
+		if failures, rest, _ := strings.Cut(report, "\nINVALID"); name == "text" {
+			// A terminal has the verdict between the failures and the notes.
+			verdict, notes, _ := strings.Cut(rest, "\n")
+			report = verdict + failures + notes
+			lacks(t, rest, "raftnode-register-pause")
 		}
 		at := -1
 		for _, want := range []string{"4 of 73 tests failed", "raftnode-register-pause", "3 of 4", "etcd-lock-clock", "etcd-v3.5.2-register-pause", "quarantine of etcd-lock-clock expired on 2026-12-16", "nats-queue-disk is quarantined", "by a factor of 0.5", "4 tests not run"} {
@@ -179,5 +181,18 @@ func TestNothingThatANightNamesBecomesMarkup(t *testing.T) {
 	summary = regexp.MustCompile("(?m)^- (rerun|report): `` .* ``$").ReplaceAllString(summary, "")
 	if strings.Contains(summary, "<script") || strings.Contains(strings.ReplaceAll(summary, `\]`, ""), "](javascript") || strings.Contains(text, "\x1b") || strings.Contains(junit, "\x1b") {
 		t.Errorf("markup or control characters:\n%s\n%s", summary, text)
+	}
+}
+
+func TestAWarningOfEverySearchOfANightAppearsOnce(t *testing.T) {
+	n := aNight()
+	for i, own := range []string{"the first is slow", "the second is slow"} {
+		n.Tests[i].Searches = []results.SearchSummary{{Verdict: "valid", Warnings: []string{"the disk is full", own}}}
+	}
+	_, _, _, text := drawn(t, n)
+	for _, want := range []string{"the disk is full", "the first is slow", "the second is slow"} {
+		if strings.Count(text, want) != 1 {
+			t.Errorf("want %q once:\n%s", want, text)
+		}
 	}
 }

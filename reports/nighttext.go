@@ -61,23 +61,27 @@ func describeTest(t *results.NightTest) string {
 	return strings.Join(parts, "; ")
 }
 
-// text writes the failures, the most important first, and the verdict at the end.
+// text writes the failures, the most important first, then the verdict, and then the notes.
 func (n night) text(t *terminal) {
 	for _, g := range n.listed() {
 		t.line("\n  %s  %s  %s", t.paint(colourOf(g.Tone()), g.Label()), g.First.Title(), g.What())
 		t.items(g.Fields)
 	}
 	t.line("")
-	for _, search := range n.Searched() {
+	t.verdict(n.Verdict(), n.Headline())
+	t.line("")
+	searches := n.Searched()
+	ofAll := commonConcerns(searches)
+	for _, search := range searches {
 		t.item("tested", search.Title()+": "+coverageOf(search))
-		t.items(concernsOf(search))
+		t.items(slices.DeleteFunc(concernsOf(search), func(f Field) bool { return slices.Contains(ofAll, f) }))
+	}
+	for _, concern := range ofAll {
+		t.item(concern.Key, "in every search: "+concern.Value)
 	}
 	t.items(fieldsFor("note", lists.Map(n.notices(), notice.String)))
 	t.item("skipped", n.left())
 	t.item("note", n.Compared)
-	t.line("")
-	t.verdict(n.Verdict(), n.Headline())
-	t.line("")
 	t.item("seed", fmt.Sprint(n.Seed))
 	t.item("report", cmp.Or(n.Page, "none"))
 }
@@ -156,7 +160,7 @@ func (n night) summarizeSearches(m *markdownText, t *results.NightTest) {
 // annotations has one for each open bug, the most important first, because GitHub shows ten for each step.
 func (n night) annotations() []annotation {
 	return lists.Map(n.groups(n.OpenBugs()), func(g group) annotation {
-		return annotation{"error", g.First.Title(), g.lines()}
+		return annotation{level: "error", title: g.First.Title(), lines: g.lines()}
 	})
 }
 
@@ -261,4 +265,14 @@ func concernsOf(t *results.NightTest) (fields []Field) {
 		}
 	}
 	return fields
+}
+
+// commonConcerns returns the concerns that several tests all have.
+func commonConcerns(tests []*results.NightTest) []Field {
+	if len(tests) < 2 {
+		return nil
+	}
+	return lists.Filter(concernsOf(tests[0]), func(f Field) bool {
+		return f.Value != "" && lists.All(tests, func(t *results.NightTest) bool { return slices.Contains(concernsOf(t), f) })
+	})
 }

@@ -1,7 +1,6 @@
 package reports
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,7 +41,7 @@ func byRecord(a, b landmark) int { return a.record.Compare(b.record) }
 // landmarksOf returns the landmarks of a timeline in the order of the history.
 func landmarksOf(t *timeline.Timeline) (marks []landmark) {
 	for _, f := range t.Faults {
-		name := strings.TrimSpace(f.Name + " " + cmp.Or(f.Detail, (&faultView{f}).Whom()))
+		name := (&faultView{f}).withDetail()
 		effective, ended := f.Verified()
 		if f.HasEffect && !f.Course.WasInVain() {
 			marks = append(marks, landmark{effective, "fault", "", name + " has taken effect", f.End(histories.Forever)})

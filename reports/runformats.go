@@ -13,13 +13,24 @@ import (
 // summary writes the verdict, its reason, the faults, the command that repeats the run, and warnings.
 func (r *Run) summary(m *markdownText) {
 	m.heading(r.Verdict, r.Name, r.heading())
-	m.code("text", r.proof())
+	// A crash is the decisive fact itself, whereas the operations of a proof only follow from their cause.
+	isCrash := r.decidingCrash() != nil
+	if isCrash {
+		m.code("text", r.proof())
+	}
 	m.paragraphs("Reason: %s", r.explanationBelowProof())
+	m.paragraphs("Likely cause: %s", r.furtherCause())
+	for _, moment := range r.momentViews() {
+		m.paragraphs("%s", moment.Sentence)
+		m.code("text", moment.Code())
+	}
+	if !isCrash {
+		m.code("text", r.proof())
+	}
 	m.paragraphs("**Warning:** %s", r.Warnings...)
 	m.paragraphs("%s", lists.Map(r.logQuotes(), logQuote.String)...)
 	m.paragraphs("**Introduced by:** %s.", r.Origin)
 	m.paragraphs("Changed line: %s.", r.Changed...)
-	m.paragraphs("Likely cause: %s", r.furtherCause())
 	for i, event := range r.Shared {
 		if i == 0 {
 			m.printf("\nWhat the failed tests have in common:\n\n")
@@ -96,23 +107,26 @@ func (r *Run) summarizeCheckers(m *markdownText) {
 func (r *Run) annotations() (list []annotation) {
 	name := cmp.Or(r.Name, "Capsize")
 	for _, problem := range r.Harness {
-		list = append(list, annotation{"error", name + ": the harness failed", []string{problem}})
+		list = append(list, annotation{level: "error", title: name + ": the harness failed", lines: []string{problem}})
 	}
 	for _, result := range r.Results {
 		switch result.EffectiveVerdict() {
 		case checkers.Valid:
 		case checkers.Invalid:
-			title := result.Checker
+			a := annotation{level: "error", title: name + ": " + result.Checker}
+			a.lines = []string{result.Summary, "rerun: " + r.Command}
 			if r.isDeciding(result) {
-				title = r.Title
+				a.title = name + ": " + r.Title
+				a.file, a.line = r.firstLineOfCode()
 			}
-			list = append(list, annotation{"error", name + ": " + title, []string{result.Summary, "rerun: " + r.Command}})
+			list = append(list, a)
 		default:
-			list = append(list, annotation{"warning", name + ": " + result.Checker, []string{result.Summary}})
+			title := name + ": " + result.Checker
+			list = append(list, annotation{level: "warning", title: title, lines: []string{result.Summary}})
 		}
 	}
 	if r.Verdict != string(checkers.Valid) && len(list) == 0 {
-		return []annotation{{"error", name, []string{r.Headline}}}
+		return []annotation{{level: "error", title: name, lines: []string{r.Headline}}}
 	}
 	return list
 }

@@ -123,10 +123,14 @@ func (m *markdownText) search(s results.SearchSummary) {
 // annotations has one for each failure, or for another result than valid.
 func (e search) annotations() []annotation {
 	if len(e.Failures) == 0 && e.Status != 0 {
-		return []annotation{{"error", e.Name, []string{e.Headline}}}
+		return []annotation{{level: "error", title: e.Name, lines: []string{e.Headline}}}
 	}
 	return lists.Map(e.Failures, func(f results.Failure) annotation {
-		return annotation{"error", e.Name + ": " + f.Title, []string{f.Headline, "rerun: " + f.Command}}
+		a := annotation{level: "error", title: e.Name + ": " + f.Title, lines: []string{f.Headline, "rerun: " + f.Command}}
+		if f.Run != nil {
+			a.file, a.line = RunOf(f.Run).firstLineOfCode()
+		}
+		return a
 	})
 }
 

@@ -176,7 +176,7 @@ func TestThePathOfAWriteTellsBugsWithOneSymptomApart(t *testing.T) {
 	}{
 		"a leader commits alone": {
 			stranded + "200 acknowledges n1 1 220" + missedByN2, evidence.CommitWithoutMajority,
-			"n1 stored the key of the write at 0.210 s. n1 acknowledged the write of k7000001 at 0.220 s, although", "stored only on n1",
+			"although n1 was cut off from a majority. n1 stored the key of the write at 0.210 s.", "stored only on n1",
 		},
 		"it has led before": {
 			"20 isolate n1; 30 accepts n1 2 90; 50 isolate nobody; 60 leads n1 3; 100 isolate n1; 200 acknowledges n1 1 220; " +
@@ -254,7 +254,7 @@ func TestALatePollGivesNoCopyToANodeThatWasCutOff(t *testing.T) {
 		changes[1].After = 205 * time.Millisecond
 		changes[1].By += 20 * time.Millisecond
 	}
-	if c := r.Cause(); !strings.HasPrefix(c.Text, "n1 stored the key of the write at 0.210 s, and n3 between 0.205 s and 0.230 s. ") {
+	if c := r.Cause(); !strings.HasSuffix(c.Text, "n1 stored the key of the write at 0.210 s, and n3 between 0.205 s and 0.230 s.") {
 		t.Errorf("the cause is %+v", c)
 	}
 }

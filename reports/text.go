@@ -83,15 +83,19 @@ func (t *terminal) otherFindings(r *Run) {
 
 func (t *terminal) cause(r *Run) {
 	steps := r.failureStory().Steps
-	if crash := r.decidingCrash(); crash != nil {
+	crash := r.decidingCrash()
+	if crash != nil {
 		t.block(crash.shortened().text())
-	} else if len(steps) > 0 { // the story has the faults and the leaders
-		before := t.Len()
+	}
+	before := t.Len()
+	if t.decisiveFact(r); t.Len() > before {
+		t.line("")
+	}
+	switch {
+	case crash != nil:
+	case len(steps) > 0: // The story has the faults and the leaders.
 		t.operations(r.provingResults(), r.Timing)
-		if t.Len() > before {
-			t.line("")
-		}
-	} else {
+	default:
 		t.block(r.proof())
 	}
 	t.sentences("reason", r.explanationBelowProof())
@@ -110,6 +114,7 @@ func (t *terminal) everything(r *Run) {
 	t.setup(r)
 	t.block(r.proof())
 	t.item("reason", r.explanationBelowProof())
+	t.decisiveFact(r)
 	t.explanation(r, r.failureStory().Steps)
 	t.ending(r, nil, len(r.Notes))
 }
@@ -154,6 +159,7 @@ func (t *terminal) failure(number int, f results.Failure) {
 	if len(steps) == 0 || len(checkers.Conflicts(proving...)) == 0 || slices.ContainsFunc(proving, isOfModel) {
 		t.sentences("what", crash.withoutQuote(f.Headline))
 	}
+	t.decisiveFact(run)
 	t.explanation(run, steps)
 	t.otherFindings(run)
 	t.items(detailsOf(f))
@@ -172,7 +178,24 @@ func (t *terminal) setup(r *Run) {
 	}
 }
 
-// explanation writes what the logs say about a violation, its likely cause, its conditions and its story.
+// decisiveFact writes the likely cause of a violation, what to look at, and the code that has run for it.
+func (t *terminal) decisiveFact(r *Run) {
+	if c := r.causeBelowHeadline(); c.Text != "" {
+		degree := strings.FieldsFunc(c.Certainty, func(r rune) bool { return !unicode.IsLetter(r) })[0]
+		if c.Text != findingAbove {
+			t.sentences("cause", degree+": "+c.Text+".")
+		}
+		t.sentences("look at", strings.TrimSuffix(strings.TrimPrefix(c.Advice(), "Look at "), "."))
+	}
+	for _, m := range r.momentViews() {
+		t.item("code", m.Sentence)
+		for line := range strings.Lines(m.Code()) {
+			t.line("%s", verbatim(outputMargin+"       "+strings.TrimSuffix(line, "\n")))
+		}
+	}
+}
+
+// explanation writes what the logs say about a violation, its conditions and its story.
 func (t *terminal) explanation(r *Run, steps []story.Step) {
 	for _, quote := range r.logQuotes() {
 		if quote.Line == "" {
@@ -180,13 +203,6 @@ func (t *terminal) explanation(r *Run, steps []story.Step) {
 		} else {
 			t.item("log", quote.Lead+":\n"+quote.Line)
 		}
-	}
-	if c := r.causeBelowHeadline(); c.Text != "" {
-		degree := strings.FieldsFunc(c.Certainty, func(r rune) bool { return !unicode.IsLetter(r) })[0]
-		if c.Text != findingAbove {
-			t.sentences("cause", degree+": "+c.Text+".")
-		}
-		t.sentences("look at", strings.TrimSuffix(strings.TrimPrefix(c.Advice(), "Look at "), "."))
 	}
 	t.item("shared", lists.Join(r.Shared, "\n", evidence.SharedEvent.String))
 	t.items(r.conditions())

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -94,7 +95,7 @@ func (r supervisedRaft) failWithEarlyAcknowledgement() string {
 	r.replace("raft.py", appends, appends+"        if command[0] == 'PUT' and not command[3]:\n"+
 		"            self.flush()\n            return 200, {'revision': self.log.last()}\n")
 	return r.want("rules --system raft.yaml --cluster virtual --seed 1 commit-needs-majority", 1, "1 violated",
-		"a new process gave the same history")
+		"a new process gave the same history", "(python3) of n1 sent the acknowledgement to its client, with the system call")
 }
 
 func TestAFailureOfThePythonRaftRepeatsExactly(t *testing.T) {
@@ -112,6 +113,11 @@ func TestASupervisedFailureIsStoppedForGdbAndNamesAChangedProgram(t *testing.T) 
 	}
 	r := newSupervisedRaft(t)
 	failure := r.failWithEarlyAcknowledgement()
+	// gdb is the oracle for the thread and the call that the report names.
+	stopped := r.wantSameHistory(failure, " --debug", 1, "with the system call sendto", "where n1 stops for gdb")
+	if stacks := r.read(stopped + "/nodes/n1/stacks.txt"); !regexp.MustCompile(`#0 .*send`).Match(stacks) {
+		t.Errorf("no thread has stopped in the call of the report:\n%s", stacks)
+	}
 	again := r.wantSameHistory(failure, " --debug --debug-node n2", 1, "where n2 stops for gdb")
 	if core := r.read(again + "/nodes/n2/core"); !bytes.Contains(core, []byte("--name=n2")) {
 		t.Errorf("the core file is not that of n2:\n%s", r.read(again+"/nodes/n2/stacks.txt"))

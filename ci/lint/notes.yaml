@@ -443,6 +443,7 @@
     - "cli: warning: this plan is from real processes or"
     - "compare: all nodes run in network namespaces, since one"
     - "compare: the systems ran in virtual time, so the"
+    - "followup: the code of a failure was not found"
     - "jobs: the results are from %s; states and kinds"
     - "trial: so its history may differ, and a failure"
     - "trial: warning: this test is from Capsize %s and"

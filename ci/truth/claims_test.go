@@ -10,6 +10,7 @@ import (
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/judge/timeline"
 	"github.com/capsize-raft/capsize/internal/nodes/loglines"
 )
 
@@ -146,7 +147,11 @@ var claims = []claim{
 	// Several faults of one name can overlap, so the sentence must say which one it means.
 	form("fault that changes", `The fault partition (?:\(.*?\) )?is being (?:healed|injected)`, func(f *facts, s said) bool {
 		return slices.ContainsFunc(f.history, func(e histories.Event) bool {
-			return e.Fault != nil && e.Time <= s.to+reaction && strings.Contains(s.words, "("+e.Fault.Detail+")")
+			if e.Fault == nil || e.Time > s.to+reaction {
+				return false
+			}
+			inWords := timeline.DetailOf(e.Fault.Detail, e.Fault.Cut, f.nodes)
+			return strings.Contains(s.words, "("+inWords+")") || strings.Contains(s.words, "("+e.Fault.Detail+")")
 		})
 	}),
 	form("end of a process", `A crash ends (?:n\d+(?:, | and ))*NODE\.`, wasRunning),

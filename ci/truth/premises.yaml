@@ -35,6 +35,25 @@
   phrases: [a leader lost its quorum, loses its quorum, lost its quorum]
 
 # Causes
+- check: internal/judge/timeline.awaitsCrash
+  shows: The healing of one crash has begun, while another may already have ended the node and may keep it down.
+  phrases: [may restart, may have restarted]
+- check: internal/judge/causes.answeredAlone
+  shows: Each of the writes went in a single request to a node whose last status was leader, and that was cut off from
+    every majority until it had answered.
+  phrases: [and %d more in the same way]
+- check: internal/judge/causes.appliedAsLeader
+  shows: The node had won the last election, and a pause or a partition was active when the request was sent.
+  phrases: [a client, sent a write to the leader, which was, cut off from a majority]
+- check: internal/judge/causes.differentStates
+  shows: The timeline has no restart, damage, change of the members or installed snapshot of another compared node.
+  phrases: ["possible: %s differs from a node whose state nothing was seen to replace"]
+- check: internal/judge/timeline.LostFiles
+  shows: The disk of the node has named these files in the proof of the power failure.
+  phrases: [lost unsynced data in, when its power failed]
+- check: internal/judge/verdict.undecidedTitle
+  shows: The checker of the model has reported an error of the model, or a refusal without faults.
+  phrases: ["The model has an error, or does not match the system"]
 - check: internal/judge/causes.firstFinding
   shows: Another checker has found a violation that is not later than the failure. No check connects the two.
   phrases: ["likely: another violation is"]

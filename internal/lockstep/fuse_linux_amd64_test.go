@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"reflect"
 	"syscall"
 	"testing"
 	"time"
@@ -67,7 +68,7 @@ func TestAHeldRequestOfFUSEStopsOnlyItsThread(t *testing.T) {
 	if want := "free02\na10\nb20\nkilled21\nended30\nfree 2\nx 10\nx 10\n<nil>"; first.Output != want {
 		t.Errorf("got:\n%s\nwant:\n%s", first.Output, want)
 	}
-	if again := run(t, j); again != first {
+	if again := run(t, j); !reflect.DeepEqual(again, first) {
 		t.Errorf("two runs differ:\n%+v\n%+v", first, again)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"strconv"
 	"strings"
@@ -118,7 +119,7 @@ func run(t testing.TB, j job.Job) job.Result {
 func repeats(t *testing.T, j job.Job) string {
 	t.Helper()
 	first := run(t, j)
-	if again := run(t, j); again != first {
+	if again := run(t, j); !reflect.DeepEqual(again, first) {
 		t.Errorf("two runs of one seed differ:\n%+v\n%+v", first, again)
 	}
 	j.Seed++
@@ -166,7 +167,7 @@ func TestCallsBehaveAsInLinuxButInVirtualTime(t *testing.T) {
 			if first.Output != want {
 				t.Errorf("got:\n%swant:\n%s", first.Output, want)
 			}
-			if again := run(t, scenario(t, name)); again != first {
+			if again := run(t, scenario(t, name)); !reflect.DeepEqual(again, first) {
 				t.Errorf("two runs differ:\n%+v\n%+v", first, again)
 			}
 		})
@@ -314,7 +315,7 @@ func TestTheGrowthOfAHeapDoesNotChangeARun(t *testing.T) {
 		j.Argv = append(j.Argv, parts)
 		return run(t, j)
 	}
-	if small, large := grow("0"), grow("9"); small != large {
+	if small, large := grow("0"), grow("9"); !reflect.DeepEqual(small, large) {
 		t.Errorf("the runs differ:\n%+v\n%+v", small, large)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -22,7 +23,7 @@ func TestTheKernelChoosesNoPortAndShowsOneProcessor(t *testing.T) {
 func TestSocketsOnOnePortShareTheClientsAlikeInEachRun(t *testing.T) {
 	j := child(t, compile(t, "gcc", "machine.c"), "shared-ports")
 	first := run(t, j).Output
-	if again := run(t, j).Output; again != first {
+	if again := run(t, j).Output; !reflect.DeepEqual(again, first) {
 		t.Errorf("two runs differ:\n%s%s", first, again)
 	}
 	for line := range strings.Lines(first) {
@@ -46,7 +47,7 @@ func TestALargeTransferRepeatsOnABusyMachine(t *testing.T) {
 	var all sync.WaitGroup
 	for range 40 {
 		all.Go(func() {
-			if again, err := Run(t.Context(), j); err != nil || again != first {
+			if again, err := Run(t.Context(), j); err != nil || !reflect.DeepEqual(again, first) {
 				t.Errorf("two runs differ (%v):\n%+v\n%+v", err, first, again)
 			}
 		})

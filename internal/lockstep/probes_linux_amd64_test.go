@@ -2,6 +2,7 @@ package lockstep
 
 import (
 	"os/exec"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,7 +72,7 @@ func TestProbesPrintTheSameAsOnLinux(t *testing.T) {
 	want := probeLinux(t, program, "1", names)
 	j := child(t, program, append([]string{"1"}, names...)...)
 	first := compareWithLinux(t, j, want)
-	if again := run(t, j); again != first {
+	if again := run(t, j); !reflect.DeepEqual(again, first) {
 		t.Errorf("two runs of one seed differ: %d calls and %d calls", first.Calls, again.Calls)
 	}
 	j.Seed++

@@ -15,6 +15,7 @@ import (
 	"github.com/capsize-raft/capsize/checkers"
 	"github.com/capsize-raft/capsize/histories"
 	"github.com/capsize-raft/capsize/internal/histories/reading"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 	"github.com/capsize-raft/capsize/internal/record/follow"
 	"github.com/capsize-raft/capsize/internal/record/rundir"
@@ -63,6 +64,8 @@ type Run struct {
 	Logs        map[string]string      // node to the path of its log, likewise
 	Derived     bool                   // hooks in a Raft library have made the traces, and not the nodes
 	Keys        *follow.Record         // where the keys of a script were stored; may be nil
+	// Moments has what the nodes did at the events that the cause cites, beginning with the most direct one.
+	Moments []calls.Moment
 }
 
 // Field is a key with its value, as a plan or a summary lists them.

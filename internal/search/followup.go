@@ -82,6 +82,7 @@ func (s *search) explain(ctx context.Context, result results.Exploration) result
 	result = explainer.Shrink(ctx, result, s.options.Shrink)
 	// A replay can replace the run that is explained.
 	result = explainer.Explain(explainer.Replay(ctx, result))
+	result = explainer.Locate(ctx, result)
 	for i, f := range result.Failures {
 		if f.Release == "" {
 			result.Failures[i].Release = followup.OnRelease(ctx, s.subject.Runner, rundir.Directory(f.Run.Dir), s.options.Out)

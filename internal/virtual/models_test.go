@@ -6,12 +6,14 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/capsize-raft/capsize/harness"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
 
@@ -86,5 +88,37 @@ func TestTheModelsOfTheExamplesFindTheirBugsAndNothingElse(t *testing.T) {
 				t.Errorf("%s: %s: %s", bug, j.Status, j.Headline)
 			}
 		}
+	}
+}
+
+func TestASecondRunFindsTheLineOfAnEarlyAcknowledgement(t *testing.T) {
+	testenv.Slow(t)
+	const source = "../../docs/examples/application/"
+	failed := withFailovers(t, source+"queue.yaml", "early-ack").Report
+	if isFound, err := (harness.Runner{Session: session}).Locate(t.Context(), &failed.Run); !isFound || err != nil {
+		t.Fatalf("nothing was found for the cause %q: %v", failed.Cause().Text, err)
+	}
+	_, report, err := harness.Redraw(harness.Directory(failed.Dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	isFaulty := func(f calls.Frame) bool {
+		return f.Function == "main.serve" && f.Source == `reply(w, map[string]any{"result": true})`
+	}
+	if m := report.Moments[0]; m.Kind != calls.Acknowledgement || !slices.ContainsFunc(m.Frames, isFaulty) {
+		t.Errorf("the moments are %+v", report.Moments)
+	}
+
+	// Without the bug, the second run has another history, so it must name nothing.
+	plan, err := os.ReadFile(filepath.Join(failed.Dir, "plan.yaml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	fixed := strings.Replace(string(plan), "early-ack", "old-token", 1)
+	if err := os.WriteFile(filepath.Join(failed.Dir, "plan.yaml"), []byte(fixed), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if isFound, err := (harness.Runner{Session: session}).Locate(t.Context(), &failed.Run); isFound || err != nil {
+		t.Errorf("another history has given a line: %v", err)
 	}
 }

@@ -59,7 +59,7 @@ func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 	plan.SystemFile = writeBlackBox(t, filepath.Join("testdata", "reports"), dir)
 	plan.Cluster = "virtual"
 	plan.Seed = 1
-	all, right := 0, 0
+	all, right, rightAlone := 0, 0, 0
 	for _, name := range sortedKeys(eventOfMutant) {
 		t.Run(name, func(t *testing.T) {
 			all++
@@ -72,12 +72,18 @@ func TestReportsNameTheNodeAndTheEventOfEachMutant(t *testing.T) {
 			if len(search.Failures) == 0 {
 				t.Skip("not found, which counts as a wrong report: " + search.Headline)
 			}
-			if isRight(t, reports.RunOf(search.Failures[0].Run), eventOfMutant[name]) {
+			report := reports.RunOf(search.Failures[0].Run)
+			if isRight(t, report, eventOfMutant[name]) {
 				right++
+			}
+			report.Shared = nil
+			report.Title, _ = reports.TitleOf(report)
+			if isRight(t, report, eventOfMutant[name]) {
+				rightAlone++
 			}
 		})
 	}
-	t.Logf("%d of %d reports are right", right, all)
+	t.Logf("%d of %d reports are right, and %d without the comparison of failed and passed tests", right, all, rightAlone)
 	if all == 0 || 4*right < 3*all {
 		t.Error("want at least three quarters")
 	}

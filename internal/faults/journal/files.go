@@ -3,6 +3,7 @@ package journal
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/capsize-raft/capsize/internal/base/lists"
 )
@@ -18,4 +19,12 @@ func NameFiles(paths []string) string {
 		names = append(names[:maxNamedFiles], fmt.Sprintf("%d other files", others))
 	}
 	return lists.And(names)
+}
+
+// NamedFiles returns the paths in a result of [NameFiles].
+func NamedFiles(phrase string) []string {
+	names := strings.FieldsFunc(strings.ReplaceAll(phrase, " and ", ","), func(r rune) bool { return r == ',' })
+	return slices.DeleteFunc(lists.Map(names, strings.TrimSpace), func(name string) bool {
+		return strings.HasSuffix(name, " other files")
+	})
 }

@@ -136,8 +136,8 @@ func InGroup(group string, run *checkers.Run, all []checkers.Result, t *timeline
 	return r
 }
 
-// Likely returns the likely cause.
-func (r *Run) Likely() Cause {
+// prepared returns a copy of the run that has its timeline and its findings.
+func (r *Run) prepared() *Run {
 	own := *r
 	if own.Timeline == nil {
 		own.Timeline = timeline.New(r.History, r.Nodes, r.Faults, r.Keys)
@@ -145,6 +145,12 @@ func (r *Run) Likely() Cause {
 	run := &checkers.Run{Nodes: r.Nodes, History: r.History}
 	own.findings = checkers.Reported(run, r.Results...)
 	own.deciding = evidence.FirstFinding(run, evidence.Deciding(string(checkers.Invalid), r.Results))
+	return &own
+}
+
+// Likely returns the likely cause.
+func (r *Run) Likely() Cause {
+	own := r.prepared()
 	c := own.likely()
 	s := own.symptom(c)
 	c = own.acrossSnapshot(c, s)
@@ -164,6 +170,7 @@ func (r *Run) Likely() Cause {
 	} else {
 		c = own.withShared(c, s)
 	}
+	c = own.withLoss(c)
 	c.said = nil
 	return c
 }
@@ -177,8 +184,8 @@ func (r *Run) likely() Cause {
 	unfollowedWrite := func() Cause { return r.lostWrite(false) }
 	for _, pattern := range []func() Cause{
 		r.failedWrite, r.writtenTwice, followedWrite, r.minorityWrite, r.deposedLeader, r.unsynced,
-		r.differentStatesOfOneLog, r.oldValue, r.wrongResult, unfollowedWrite, r.differentStates, r.stall,
-		r.neededFollower,
+		r.differentStatesOfOneLog, r.oldValue, r.wrongResult, unfollowedWrite, r.answeredAlone, r.differentStates,
+		r.stall, r.neededFollower,
 	} {
 		if c := pattern(); c.Text != "" {
 			return c

@@ -70,6 +70,7 @@ const (
 	AcknowledgedWrite
 	Execution
 	WaitForCommit
+	ApplyAfterCommit
 	CommitCount
 	SyncOfVote
 	VoteCount
@@ -145,6 +146,7 @@ const (
 	LikelyByFiles
 	LikelyUnsynced
 	PossiblySnapshot
+	PossiblyByOrigin
 	PossiblyNeededNode
 	PossiblyWrongState
 	PossiblyByTraces

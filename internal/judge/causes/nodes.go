@@ -42,8 +42,9 @@ func (r *Run) hasInstalledSnapshot(node string) bool {
 	})
 }
 
-// differentStates returns a cause if nodes that have applied the same number of changes differ. It gives no advice,
-// because after an election a bug in any layer can have given them different entries.
+// differentStates returns a cause if nodes that have applied the same number of changes differ. After an election a
+// bug in any layer can have given them different entries, so it gives advice only if something sets the odd node
+// apart.
 func (r *Run) differentStates() Cause {
 	differing := lists.Filter(r.findings, func(f checkers.Finding) bool { return f.Difference != nil })
 	if len(differing) == 0 {
@@ -57,7 +58,69 @@ func (r *Run) differentStates() Cause {
 	}
 	slices.Sort(groups)
 	c := Cause{Ground: ProvenByStates, Checker: f.Checker, At: Untimed}
-	return c.saying(reported("the nodes have diverged in " + f.Difference.Part + ": " + strings.Join(groups, " | ")))
+	c = c.saying(reported("the nodes have diverged in " + f.Difference.Part + ": " + strings.Join(groups, " | ")))
+	seen := cmp.Or(f.Seen, r.Timeline.End())
+	odd := r.divergedNode(*f.Difference, seen)
+	origin := r.Timeline.OriginOf(odd, 0, seen)
+	isUnchanged := func(node string) bool { return node != odd && r.Timeline.OriginOf(node, 0, seen) == nil }
+	diverged := c.statement()
+	if origin == nil || !slices.ContainsFunc(f.Nodes, isUnchanged) {
+		return cmp.Or(r.appliedAsLeader(odd, diverged), c)
+	}
+	c = Cause{Ground: PossiblyByOrigin, GroundNode: odd, At: origin.At, Origin: origin}
+	return c.saying(origin.Statement(), diverged).in(placeAfter(origin, c, symptom{kind: wrongState}))
+}
+
+// appliedAsLeader returns a cause if the node whose state is wrong has got a write as a leader that could not commit
+// it, because it was paused or cut off until another node was elected.
+func (r *Run) appliedAsLeader(odd string, diverged statement.Statement) Cause {
+	isStranded := func(op histories.Operation) bool {
+		mayBeInLog := op.Node == odd && op.Type != histories.Fail && op.Attempts <= 1 && needsQuorum(op)
+		return mayBeInLog && (r.isPaused(odd, op.Call) || r.Timeline.IsIsolatedFrom(odd, op, op.Call))
+	}
+	for _, op := range r.Timeline.Completed(isStranded) {
+		earlier, later := r.Timeline.ElectionsIn(-1, op.Call), r.Timeline.ElectionsIn(op.Call, r.noticed())
+		if len(earlier) == 0 || earlier[len(earlier)-1].Node != odd || len(later) == 0 || later[0].Node == odd {
+			continue
+		}
+		state := "cut off from a majority"
+		if r.isPaused(odd, op.Call) {
+			state = "paused"
+		}
+		sent := statement.New(statement.Request(op), "a client", "sent a write to the leader "+odd).Dated()
+		sent = sent.And(statement.Request(op), ", which was "+state)
+		c := Cause{Ground: PossiblyByPolls, At: op.Call, Mechanism: evidence.NotApplied, Node: odd}
+		return c.saying(sent, later[0].Seen.AsNewLeader("was").Dated(), diverged).in(part(ApplyAfterCommit, replication))
+	}
+	return Cause{}
+}
+
+func (r *Run) isPaused(node string, at time.Duration) bool {
+	stop := r.Timeline.StopAt(node, at)
+	return stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused
+}
+
+// answeredAlone returns a cause if a leader has acknowledged writes while it was cut off from every majority. That
+// breaks Raft directly, so it explains a wrong state or answer even if no proof has one of these writes.
+func (r *Run) answeredAlone() Cause {
+	if r.deciding.Class != checkers.ClassSafety {
+		return Cause{}
+	}
+	noticed := r.noticed()
+	writes := r.Timeline.Completed(func(op histories.Operation) bool {
+		isAcknowledged := op.Type == histories.OK && op.Return <= noticed && needsQuorum(op)
+		return isAcknowledged && r.isolated(op) && r.Timeline.ReportsUntil(op.Call)[op.Node].Role == "leader"
+	})
+	if len(writes) == 0 {
+		return Cause{}
+	}
+	first := writes[0]
+	said := statement.New(statement.Answer(first), first.Node, "acknowledged a write"+cutOff+",").Dated()
+	if own := lists.Filter(writes, func(op histories.Operation) bool { return op.Node == first.Node }); len(own) > 1 {
+		said = said.And(statement.Answer(own[len(own)-1]), fmt.Sprintf(", and %d more in the same way", len(own)-1))
+	}
+	c := Cause{Ground: LikelyPartitioned, At: first.Return, Mechanism: evidence.CommitWithoutMajority, Node: first.Node}
+	return c.saying(said).in(part(MajorityOfWrite, server, replication))
 }
 
 // stall describes a cluster that did not serve, by its leaders and its files.

@@ -54,9 +54,7 @@ func (r *Run) lostWrite(isFollowed bool) Cause {
 	}
 	c.Ground = PossiblyByHistory
 	if w.IsFollowed {
-		said := storesOf(w).Then(c.statement())
-		c.said = nil
-		c = c.saying(said)
+		c = c.saying(storesOf(w))
 		c.Ground = LikelyByFiles
 	} else {
 		c.suspect = c.Node

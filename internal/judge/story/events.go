@@ -308,7 +308,8 @@ func (c *teller) describeFault(f *timeline.Fault) string {
 	isDown := slices.ContainsFunc(f.Nodes, func(node string) bool { // so the fault may have had no process to act on
 		last, isPolled := c.ReportsUntil(f.Inject - 1)[node]
 		return isPolled && !last.Up || slices.ContainsFunc(c.Faults, func(other timeline.Fault) bool {
-			return other.ID != f.ID && c.MayStop(&other, node) && other.Inject <= f.Inject && f.Inject <= other.End(c.End())
+			mayBeStarting := other.Inject <= f.Inject && f.Inject <= other.End(c.End())+timeline.PollDelay
+			return other.ID != f.ID && c.MayStop(&other, node) && mayBeStarting
 		})
 	})
 	switch effect := c.Effects.Of(f.Kind); {

@@ -141,7 +141,10 @@ func (t *Timeline) changesBy(f *Fault, node string, running time.Duration) (chan
 	case !effect.Silences: // No record shows when such a fault reaches each of its nodes.
 		add(Restart, f.effective, deed{"becomes a target of the fault " + f.Name, "became a target of the fault " + f.Name})
 		changes[len(changes)-1].At = max(f.TookEffect, min(f.End(t.End()), running))
-	case f.IsHealing(running) && t.mayRun(node, f.activeUntil()):
+	case !f.IsHealing(running) || !t.mayRun(node, f.activeUntil()):
+	case t.awaitsCrash(node, f.activeUntil()):
+		add(Restart, f.healing, deed{"may restart", "may have restarted"})
+	default:
 		add(Restart, f.healing, restartAfter(f))
 	}
 	return changes
@@ -176,6 +179,16 @@ func (t *Timeline) mayRun(node string, at time.Duration) bool {
 	stop, change := t.StopAt(node, at), t.latestChange(node, at)
 	isRemoved := memberDeeds[change.Kind][0] == removed && change.IsActive(at)
 	return !isRemoved && (stop == nil || t.Effects.Of(stop.Kind).Process == histories.ProcessPaused)
+}
+
+// awaitsCrash reports whether a fault that ends processes has begun on a node, but has not taken effect. A crash at an
+// fsync does so only when it has ended all of its nodes, and keeps the first ones down until then.
+func (t *Timeline) awaitsCrash(node string, at time.Duration) bool {
+	return slices.ContainsFunc(t.Faults, func(f Fault) bool {
+		_, until := cmp.Or(f.effective, f.ended).Span()
+		isOpen := f.Inject < at && (at < until || until == 0)
+		return isOpen && t.Effects.Of(f.Kind).Process == histories.ProcessEnded && slices.Contains(f.Nodes, node)
+	})
 }
 
 func restartAfter(f *Fault) deed {

@@ -3,6 +3,7 @@ package timeline
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
@@ -31,6 +32,15 @@ type Fault struct {
 
 	injected, effective, healing, ended statement.Record
 	missed                              string // why it did not take effect
+}
+
+// DetailOf returns the detail of a fault for a reader. If that lists the links between some nodes that the fault has
+// cut, it says instead who is cut off.
+func DetailOf(detail string, cut, nodes []string) string {
+	if inWords := words.Links(nodes, cut); strings.HasPrefix(detail, "links ") && inWords != words.Links(nodes, nil) {
+		return inWords
+	}
+	return detail
 }
 
 // faultsIn follows each fault through its phases, in order of injection.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/histories"
+	"github.com/capsize-raft/capsize/internal/faults/journal"
 	"github.com/capsize-raft/capsize/internal/record/statement"
 	"github.com/capsize-raft/capsize/nemesis/schedule"
 )
@@ -84,6 +85,18 @@ func (t *Timeline) Crashes(from, to time.Duration) (crashes []Crash) {
 // IsPowerFailure reports whether a fault discards what its nodes have not synced.
 func IsPowerFailure(f *histories.Fault) bool {
 	return schedule.Planned{Fault: f.Name, Params: f.Params}.LosesUnsynced()
+}
+
+// Loss states what a power failure has cost a node, which must have lost something.
+func (f *Fault) Loss(node string) statement.Statement {
+	_, where, _ := strings.Cut(f.LossOf(node), " in ")
+	return statement.New(f.effective, node, "lost unsynced data in "+where+" when its power failed").Dated()
+}
+
+// LostFiles returns the files in which a power failure has cost a node data, as far as the history names them.
+func (f *Fault) LostFiles(node string) []string {
+	_, where, _ := strings.Cut(f.LossOf(node), " in ")
+	return journal.NamedFiles(where)
 }
 
 // LossOf returns what a power failure has cost a node, such as "lost 512 bytes in raft.log". It returns ""

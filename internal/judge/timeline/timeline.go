@@ -40,6 +40,10 @@ type Timeline struct {
 // New reads a history. keys may be nil.
 func New(history []histories.Event, nodes []string, effects histories.FaultEffects, keys *follow.Record) *Timeline {
 	t := &Timeline{Nodes: nodes, Faults: faultsIn(history), Effects: effects, history: history, keys: keys}
+	for i := range t.Faults {
+		f := &t.Faults[i]
+		f.Detail = DetailOf(f.Detail, f.Cut, nodes)
+	}
 	t.faults = lists.Filter(t.Faults, func(f Fault) bool { return f.HasEffect })
 	t.readMembers() // the time of an election depends on the voters
 	t.readPolls()

@@ -1,7 +1,11 @@
 // Package job has what a supervisor is asked to do, and what it answers. Both cross the border of a process as JSON.
 package job
 
-import "time"
+import (
+	"time"
+
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
+)
 
 // Root is a directory in memory that only the supervised programs see. The first program starts in it.
 const Root = "/run/capsize"
@@ -37,6 +41,8 @@ type Job struct {
 	// Trace is a file that gets a line for each system call. The first line in which two traces differ shows what has
 	// entered a run from outside.
 	Trace string
+	// Watch is nil unless the job repeats a failed test to find the calls of its cause. Its nodes are the hosts.
+	Watch *calls.Watch
 	// Inspection, if not nil, ends the run early.
 	Inspection *Inspection
 	// OnProgress, if not nil, is called whenever the clock has skipped about a tenth of a second, because all threads
@@ -51,7 +57,8 @@ type Inspection struct {
 	// Directory selects the processes that work in it or below it.
 	Directory string
 	// Command is run with the terminal of the caller, and gets a process ID as its last argument. It is that of the
-	// selected process with the most threads, and among several of those the youngest, which is rarely a start script.
+	// selected process which was about to run. If none was, it is the youngest of those with the most threads, which is
+	// rarely a start script.
 	Command []string
 }
 
@@ -67,6 +74,8 @@ type Result struct {
 	Calls, Digest uint64
 	// Refused lists the system calls that have failed although Linux has them, each with its program.
 	Refused string
+	// Moments has what the watch of the job has found.
+	Moments []calls.Moment
 	// WasInspected is true if the [Inspection] has ended the run.
 	WasInspected bool
 	// Failure says why the supervisor has given up, and Unavailable why it could not begin on this machine.

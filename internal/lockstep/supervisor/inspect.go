@@ -21,11 +21,19 @@ func (s *supervisor) inspectionTime() int64 { return s.job.Inspection.At.UnixNan
 
 // inspect ends the run, and hands a process to a debugger. A thread can have only one tracer, so the supervisor stops
 // the process with a signal and detaches from it. It cannot continue afterwards, because nobody answers its calls.
-func (s *supervisor) inspect(inspection *job.Inspection) {
+func (s *supervisor) inspect(inspection *job.Inspection, next *thread) {
 	var chosen *process
 	for _, p := range s.processes {
 		isThere := !p.isDying && strings.HasPrefix(p.threads[0].Link("cwd")+"/", inspection.Directory+"/")
-		if isThere && p.file != s.root.file && (chosen == nil || len(p.threads) >= len(chosen.threads)) {
+		if !isThere || p.file == s.root.file {
+			continue
+		}
+		if p == next.process {
+			chosen = p
+			fmt.Printf("the thread %d was about to continue, and the debugger calls it LWP %d\n", next.innerID, next.ID)
+			break
+		}
+		if chosen == nil || len(p.threads) >= len(chosen.threads) {
 			chosen = p
 		}
 	}

@@ -97,6 +97,8 @@ func callName(number string) string {
 		unix.SYS_OPEN: "open", unix.SYS_OPENAT: "openat", unix.SYS_SEMOP: "semop", unix.SYS_MSGRCV: "msgrcv",
 		unix.SYS_MSGSND: "msgsnd", unix.SYS_CONNECT: "connect", unix.SYS_CLOSE: "close", unix.SYS_IOCTL: "ioctl",
 		unix.SYS_RECVMMSG: "recvmmsg", unix.SYS_TEE: "tee", unix.SYS_VMSPLICE: "vmsplice", unix.SYS_SPLICE: "splice",
+		unix.SYS_WRITE: "write", unix.SYS_WRITEV: "writev", unix.SYS_SENDTO: "sendto", unix.SYS_SENDMSG: "sendmsg",
+		unix.SYS_PWRITE64: "pwrite64", unix.SYS_PWRITEV: "pwritev",
 	} {
 		if fmt.Sprint(call) == number {
 			return name

@@ -22,6 +22,7 @@ import (
 
 	"github.com/capsize-raft/capsize/internal/lockstep/job"
 	"github.com/capsize-raft/capsize/internal/lockstep/tracee"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 )
 
 // Times are nanoseconds on the monotonic clock of the virtual machine, unless they are part of a [deadline].
@@ -78,6 +79,9 @@ type supervisor struct {
 	runnable []*thread
 	polled   []unix.PollFd
 
+	// calls has those that the watch of the job asks for.
+	calls []calls.Call
+
 	result   job.Result
 	hasEnded bool
 	trace    *bufio.Writer
@@ -103,9 +107,16 @@ func Run(j *job.Job, isInterrupted *atomic.Bool) job.Result {
 	}
 	for last := (*thread)(nil); !s.hasEnded; {
 		last = s.next(last)
-		if last != nil {
+		switch inspection := s.job.Inspection; {
+		case last == nil:
+		case inspection != nil && s.now >= s.inspectionTime():
+			s.inspect(inspection, last)
+		default:
 			s.run(last)
 		}
+	}
+	if j.Watch != nil {
+		s.result.Moments = j.Watch.Moments(s.calls, nil)
 	}
 	s.result.Elapsed = time.Duration(s.now - bootTime)
 	if err := s.saveLogs(); err != nil && s.result.Failure == "" {
@@ -129,10 +140,6 @@ func (s *supervisor) next(last *thread) *thread {
 		s.isInterrupted.Store(false)
 		_ = unix.Kill(s.root.pid, unix.SIGINT) // it is our child, and has not been reaped
 		s.noticeSignals()
-	}
-	if inspection := s.job.Inspection; inspection != nil && s.now >= s.inspectionTime() {
-		s.inspect(inspection)
-		return nil
 	}
 	if last != nil && s.wakeTime(last) <= s.now && (last.isLookingUp() || s.order.IntN(switchEvery) != 0) {
 		return last
@@ -215,6 +222,9 @@ func (s *supervisor) run(t *thread) {
 	t.wakeAt = 0
 	t.updateSignalFiles()
 	isInCall := t.handler != nil
+	if isInCall {
+		s.watchCall(t)
+	}
 	if isInCall && !t.handler(s, t) {
 		return
 	}

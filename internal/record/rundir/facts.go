@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/self"
 	"github.com/capsize-raft/capsize/internal/base/workcopy"
 	"github.com/capsize-raft/capsize/internal/checkers/invariants"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 	"github.com/capsize-raft/capsize/internal/record/aside"
 	"github.com/capsize-raft/capsize/internal/record/evidence"
 )
@@ -82,6 +83,8 @@ type Facts struct {
 	Shrunk string `json:"shrunk,omitempty" mask:"-"`
 	// Shared has what the tests of a search that failed like this one have in common, the most telling event first.
 	Shared []evidence.SharedEvent `json:"shared,omitempty"`
+	// Moments has what a second run with the same history has shown about the events that the cause cites.
+	Moments []calls.Moment `json:"moments,omitempty"`
 	// Origin names the commit that has introduced the failure, with the evidence of its bisection.
 	Origin string `json:"origin,omitempty"`
 	// Changed describes the changed lines of a working copy that the evidence of the failure names.

@@ -34,7 +34,7 @@ func Report(r *rundir.Run, j *rundir.Judgement) *reports.Run {
 		Nodes: f.Nodes, History: r.History.Events, Faults: schedule.FaultEffects(),
 		Traces: r.Traces, Logs: r.Logs, Kind: j.Kind, Conditions: f.Conditions,
 		Hint: j.Hint, HasKnown: len(known.Occurred(j.Known)) > 0, Advice: j.Advice, Keys: r.Keys, Shared: f.Shared,
-		Changed: f.Changed, Origin: f.Origin, Derived: f.Program != nil && f.Program.Observed,
+		Moments: f.Moments, Changed: f.Changed, Origin: f.Origin, Derived: f.Program != nil && f.Program.Observed,
 		Warnings: lists.Map(j.Warnings, func(w rundir.Warning) string { return w.Text }),
 	}
 	if j.Title == "" { // the verdict of an earlier release
@@ -52,6 +52,9 @@ func Run(r *rundir.Run, report *reports.Run, digest rundir.Digest) error {
 	digest = r.Facts.Summarize(digest).Judged(report.Verdict, report.Headline, report.Results)
 	digest.Title, digest.Kind = report.Title, report.Kind
 	digest.HasKnown = report.HasKnown
+	if faults, err := schedule.Load(dir.Schedule()); err == nil && faults.Script != nil { // A run may have no schedule.
+		digest.Rule = faults.Script.Rule
+	}
 	if err := rundir.SaveDigest(dir, digest); err != nil {
 		return err
 	}

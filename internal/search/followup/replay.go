@@ -99,3 +99,24 @@ func (s *Explainer) repeatInNewProcess(ctx context.Context, failed *trial.Outcom
 	first := trial.RecordOf(failed.Run.History)
 	return again, trial.CompareRecords(first, trial.RecordOf(again.Run.History), failsAgain), nil
 }
+
+// Locate returns the result with failures whose reports name the code of their causes, as far as the runner finds it.
+func (s *Explainer) Locate(ctx context.Context, result results.Exploration) results.Exploration {
+	locator, canLocate := s.Subject.Runner.(trial.Locator)
+	if !canLocate {
+		return result
+	}
+	result.Failures = slices.Clone(result.Failures)
+	for i := range result.Failures {
+		f := &result.Failures[i]
+		isFound, err := locator.Locate(ctx, f.Run)
+		if isFound && err == nil {
+			err = trial.Redescribe(s.Subject.Runner, f, rundir.Directory(f.Run.Dir))
+		}
+		if err != nil && ctx.Err() == nil {
+			note := "the code of a failure was not found: " + mask.Lines(err.Error())
+			result.Notes = append(slices.Clip(result.Notes), note)
+		}
+	}
+	return result
+}

@@ -31,6 +31,12 @@ type Runner interface {
 	Redraw(rundir.Directory) (*rundir.Judgement, *results.Run, error)
 }
 
+// A Locator is a [Runner] that can find the code behind the cause of a failure.
+type Locator interface {
+	// Locate repeats a failed run, adds that code to its facts, and reports whether it has found any.
+	Locate(ctx context.Context, failed *results.Run) (isFound bool, err error)
+}
+
 // Description is what is known of a system on its cluster before any test.
 type Description struct {
 	Traits

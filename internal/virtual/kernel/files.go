@@ -279,7 +279,9 @@ func (f *file) write(b []byte, offset int64) (n int, end int64, err error) {
 		return 0, 0, syscall.EBADF
 	case len(b) == 0:
 		return 0, offset, nil
-	case f.canDelay(len(b)):
+	}
+	f.process.host.network.recorder.noteWrite(f, b)
+	if f.canDelay(len(b)) {
 		f.delay(b)
 		return len(b), f.inode.size, nil
 	}

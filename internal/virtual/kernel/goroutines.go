@@ -12,6 +12,7 @@ import (
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/words"
 	"github.com/capsize-raft/capsize/internal/instrument/hooks"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 )
 
 // A limited processor delays whichever goroutine passes some places, so the queues between goroutines stay short. Many
@@ -85,6 +86,9 @@ func (h *Host) DescribeDelays() string {
 
 // CapsizeDelay returns how many nanoseconds a goroutine of the process waits before it asks again.
 func (p *Process) CapsizeDelay(origin [hooks.OriginCalls]uintptr) int64 {
+	if r := p.host.network.recorder; r != nil {
+		r.add(calls.Ran, p.host, nil, nil)
+	}
 	d := p.host.delays.Load()
 	if d == nil {
 		return 0

@@ -119,7 +119,7 @@ func (h *Host) Kill(lost string) error {
 		return nil
 	}
 	defer h.disk.keys.AllChanged()
-	return h.disk.losePower(lost, h.random)
+	return h.disk.losePower(lost, h.random, h.network.recorder)
 }
 
 // Close kills the host's process, and releases the memory that all have mapped.

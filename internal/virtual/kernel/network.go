@@ -31,6 +31,8 @@ type Network struct {
 	ephemeral int                  // ports that were chosen so far
 
 	nameless atomic.Pointer[[]string] // see HideNames
+	// recorder is nil unless the test is repeated to find the code of its failure.
+	recorder *Recorder
 }
 
 // The ports of sockets that ask for any, and of those that dial.

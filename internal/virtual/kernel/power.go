@@ -19,7 +19,7 @@ import (
 )
 
 // losePower undoes what was not synced. lost says how much of it, as in a schedule.
-func (d *disk) losePower(lost string, random *rand.Rand) error {
+func (d *disk) losePower(lost string, random *rand.Rand, recorder *Recorder) error {
 	d.flushAll()
 	survivors := 0
 	if lost != faultspec.PowerAll {
@@ -35,7 +35,7 @@ func (d *disk) losePower(lost string, random *rand.Rand) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}
-		if err := d.loseChanges(path, lost, random); err != nil {
+		if err := d.loseChanges(path, lost, random, recorder); err != nil {
 			return fmt.Errorf("undo the writes to %s: %w", entry.Name(), err)
 		}
 		return nil
@@ -69,7 +69,7 @@ func (d *disk) saveAll() {
 }
 
 // loseChanges undoes changes of a real file.
-func (d *disk) loseChanges(path, lost string, random *rand.Rand) error {
+func (d *disk) loseChanges(path, lost string, random *rand.Rand, recorder *Recorder) error {
 	var stat unix.Stat_t
 	if err := unix.Lstat(path, &stat); err != nil {
 		return err
@@ -83,7 +83,9 @@ func (d *disk) loseChanges(path, lost string, random *rand.Rand) error {
 	node.unsynced = nil // the file may have another name
 	node.neverSaved = nil
 	if len(undone) > 0 || size != stat.Size {
-		d.lost = append(d.lost, strings.TrimPrefix(path, d.data+"/"))
+		name := strings.TrimPrefix(path, d.data+"/")
+		d.lost = append(d.lost, name)
+		recorder.noteLoss(node, name)
 	}
 	if err := os.Chmod(path, 0o600); err != nil {
 		return err

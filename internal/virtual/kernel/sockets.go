@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 	"github.com/capsize-raft/capsize/internal/simulation/network"
 )
 
@@ -182,6 +183,7 @@ func (s *socket) send(b []byte) (int, error) {
 	case s.state != connected:
 		return 0, s.unconnectedError(syscall.EPIPE)
 	}
+	s.process.host.network.recorder.noteData(calls.Sent, s, b)
 	return s.connection.Send(time.Now(), b)
 }
 

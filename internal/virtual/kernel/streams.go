@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 )
 
 // connection is one end of a stream that never waits. Package network documents the methods.
@@ -238,7 +240,9 @@ func (s *socket) receiveStream(b []byte, peek bool) (int, error) {
 	case len(b) == 0:
 		return 0, nil
 	}
-	return withoutEOF(s.connection.Receive(time.Now(), b, peek))
+	n, err := s.connection.Receive(time.Now(), b, peek)
+	s.process.host.network.recorder.noteData(calls.Received, s, b[:n])
+	return withoutEOF(n, err)
 }
 
 func (s *socket) shutdown(how int) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/capsize-raft/capsize/internal/instrument/statements"
+	"github.com/capsize-raft/capsize/internal/nodes/calls"
 	"github.com/capsize-raft/capsize/internal/plans"
 	"github.com/capsize-raft/capsize/internal/run/probe"
 	"github.com/capsize-raft/capsize/internal/systems/command"
@@ -30,6 +31,8 @@ type Job struct {
 	WorkloadOptions load.Options
 	// Start is the beginning of virtual time, or zero for that of a bubble.
 	Start time.Time
+	// Watch is nil unless the job repeats a failed test to find the code of its cause.
+	Watch *calls.Watch
 
 	// SecretFiles has the secrets that the checker has read from files, because a pipe can be read only once.
 	SecretFiles map[string]string
@@ -71,6 +74,8 @@ type Result struct {
 	Go string
 	// Code is what the nodes have run of the program's own packages. A simulator sends the functions only once.
 	Code statements.Profile
+	// Moments has what the watch of the job has found.
+	Moments []calls.Moment
 }
 
 // HasPackage reports whether a command line of a system file starts a Go program that the simulation has.

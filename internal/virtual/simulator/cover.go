@@ -16,6 +16,9 @@ import (
 // covered has the blocks that have run since the last result, and the functions until the first result has them.
 var covered statements.Profile
 
+// ownPackages has the names that the packages with marks have in symbols.
+var ownPackages = map[string]bool{"main": true}
+
 // delay is the variable that the nodes call where they can be delayed, unless it is nil.
 var delay *func(block int)
 
@@ -27,6 +30,9 @@ func Cover(ran, marks []byte, functions string, delayVariable *func(block int)) 
 	covered.Marks = marks
 	if err := json.Unmarshal([]byte(functions), &covered.Functions); err != nil {
 		panic(err) // package rewrite has encoded them
+	}
+	for _, f := range covered.Functions {
+		ownPackages[f.Package] = true
 	}
 }
 

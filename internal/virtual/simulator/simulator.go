@@ -97,6 +97,7 @@ func (p *process) perform(t *test) error {
 		return err
 	}
 	allowDelays(t.Faults.PossibleSteps())
+	moments := t.watchCalls()
 	var incomplete error
 	hooks.Seed(t.Seed)
 	stop := p.watch(t)
@@ -108,6 +109,7 @@ func (p *process) perform(t *test) error {
 		incomplete = t.run()
 	})
 	stop()
+	t.result.Moments = moments()
 	unsaved := t.save()
 	return errors.Join(incomplete, unsaved)
 }
