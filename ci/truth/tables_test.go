@@ -63,7 +63,8 @@ func (r *reading) stoppedNode(at time.Duration, node, status string) {
 	}
 	for name := range strings.SplitSeq(parts[1], ", ") {
 		isActive := slices.ContainsFunc(r.facts.faults, func(step histories.FaultInterval) bool {
-			began, healed := step.First(histories.TookEffect), step.First(histories.Healed)
+			// The nemesis heals a fault again if its node hangs at the start.
+			began, healed := step.First(histories.TookEffect), step.Last(histories.Healed)
 			isBetweenNodes := began.Happened() && len(began.Fault.Cut) > 0 &&
 				!strings.Contains(strings.Join(began.Fault.Cut, " "), "client")
 			return began.Happened() && !isBetweenNodes && began.Fault.Title() == name &&

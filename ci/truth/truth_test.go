@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -25,6 +26,7 @@ import (
 	"github.com/capsize-raft/capsize/ci/internal/libraryedit"
 	"github.com/capsize-raft/capsize/ci/internal/mutants"
 	"github.com/capsize-raft/capsize/harness"
+	"github.com/capsize-raft/capsize/internal/base/gobuild"
 	"github.com/capsize-raft/capsize/internal/base/lists"
 	"github.com/capsize-raft/capsize/internal/base/testenv"
 	"github.com/capsize-raft/capsize/internal/deploy/build"
@@ -134,6 +136,42 @@ func TestReportsOfAFewRunsStateOnlyWhatHappened(t *testing.T) {
 	}
 }
 
+// The supervisor makes a local run, whose faults take time and whose answers pass through real sockets.
+func TestReportsOfSupervisedRunsStateOnlyWhatHappened(t *testing.T) {
+	testenv.Nightly(t)
+	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
+		t.Skip("the supervisor needs Linux on amd64")
+	}
+	node := filepath.Join(t.TempDir(), "raftnode")
+	maker{T: t}.run("../..", "go", gobuild.Args("-o", node, "./cmd/raftnode")...)
+	a := newAudit()
+	supervise := func(plan harness.Plan, options harness.RunOptions) {
+		plan.Runs, plan.Cluster, plan.NodeBinary = t.TempDir(), plans.Virtual, node
+		plan.Settings = []string{"snapshot-entries=20", "keep-entries=5"}
+		result, err := options.Run(t.Context(), plan)
+		if err == nil {
+			err = a.add(t.Context(), result.Report, "", "")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, name := range []string{"vote-survives-restart", "deposed-leader-read", "snapshot-is-complete"} {
+		rule, _ := rules.Named(name) // The run refuses an unknown rule.
+		supervise(testOf(rule))
+	}
+	plan := harness.DefaultPlan()
+	plan.Seed, plan.Nodes, plan.TimeLimit, plan.Rate = 1, 3, 12*time.Second, 20
+	plan.Nemesis = []string{"kill", "partition", "pause"}
+	supervise(plan, harness.RunOptions{})
+	a.report(t)
+	for _, kind := range []string{"leader of a term", "restart", "situation of a script", "links in a panel"} {
+		if a.checked[kind] == 0 {
+			t.Errorf("no statement about %q was checked", kind)
+		}
+	}
+}
+
 func TestReportsOfMutantsAndPlantedBugsStateOnlyWhatHappened(t *testing.T) {
 	testenv.Nightly(t)
 	const minRuns = 300
@@ -237,7 +275,8 @@ func (m maker) simulateMutants(t *testing.T, corpus []mutants.Mutant) {
 		}
 		plan, options := testOf(scripts[i%len(scripts)])
 		plan.Cluster, plan.NodeEnv, plan.Name, plan.Runs = plans.Virtual, o.Plan.NodeEnv, mutant.Name, runs
-		if _, err := options.Run(t.Context(), plan); err != nil {
+		// A rule may need a key of a system file, which the reference node does not have.
+		if _, err := options.Run(t.Context(), plan); err != nil && !errors.As(err, new(*harness.UsageError)) {
 			t.Fatalf("%s: %v", mutant.Name, err)
 		}
 	}
