@@ -197,6 +197,7 @@ var flagRows = map[string]flagRow{
 	"allow-negative-balances": {value: "true", shows: `judgeFile\S*NegativeBalances=true`},
 	"total":                   {value: "7", shows: `judgeFile\S*Total=7`},
 	"lease":                   {value: "7s", shows: `judgeFile\S*Lease=7s`},
+	"model":                   {value: "own.star", shows: `judgeFile\S*Model=own.star`},
 	"mapping":                 {value: "other.yaml", shows: `judgeFile\S*Mapping=other.yaml`},
 	"check check-timeout":     {value: "7s", shows: `judgeFile\S*CheckTimeout=7s`},
 	"check check-memory":      {value: "7GiB", shows: `judgeFile\S*CheckMemory=7GiB`},

@@ -165,7 +165,7 @@ func TestASchemaRejectsMistakes(t *testing.T) {
 // inside a sentence. The names of a template's data begin with a dot.
 var goWords = regexp.MustCompile(`\[\w*\.?[A-Z][\w.]*\]|\b[Nn]il\b|package \w+/|(^|[ (])[A-Z][a-z]+[A-Z]\w*|[a-z,;] [A-Z][a-z]+\b`)
 
-var properNames = regexp.MustCompile(`\b(Capsize|Raft|Go|Docker|Java|Kubernetes|Linux|OpenSSH|PreVote|Location|Maelstrom|Porcupine|Ctrl|[KMG]iB|Git|Swarm Testing)\b`)
+var properNames = regexp.MustCompile(`\b(Capsize|Raft|Go|Docker|Java|Kubernetes|Linux|OpenSSH|PreVote|Location|Maelstrom|Porcupine|Ctrl|[KMG]iB|Git|Swarm Testing|Starlark)\b`)
 
 func TestDescriptionsHaveNoNamesOfGo(t *testing.T) {
 	for _, text := range []string{"see [Spec.Set]", "Nil: true", "like Start", "MaxKeySize is", "of package a/b"} {

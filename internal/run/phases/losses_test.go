@@ -21,8 +21,10 @@ import (
 )
 
 // storesNothing has the workloads that read no value which a client has written. The workload pairs does, and package
-// lostchanges has the same test for it, because it needs an application.
-var storesNothing = []string{"echo", "unique-ids", declared.Application, declared.Pairs, declared.PlainLock}
+// lostchanges has the same test for it, because it needs an application. What a model reads is up to its user.
+var storesNothing = []string{
+	"echo", "unique-ids", declared.Application, declared.Pairs, declared.PlainLock, declared.Model,
+}
 
 // lossTrial is one run against a [forgetfulStore].
 type lossTrial struct {

@@ -79,7 +79,7 @@ func TestSnapshotsOfOneMessageHaveTheSameJSON(t *testing.T) {
 	if _, err := decode([]byte(a + "\x10\x01")); !strings.Contains(fmt.Sprint(err), "a field that the type lacks") {
 		t.Errorf("a snapshot with another field: %v", err)
 	}
-	if _, err := decoderOf("State"); !strings.Contains(fmt.Sprint(err), "with its package") {
+	if _, err := decoderOf("State"); !strings.Contains(fmt.Sprint(err), "want its full name") {
 		t.Errorf("a wrong name: %v", err)
 	}
 }

@@ -34,7 +34,7 @@ func (t *test) recordMachines() {
 			"lower --time-limit, --rate or --value-size")
 	}
 	if err := t.machines.DecodeError(); err != nil {
-		t.phases.Env.LeaveUnchecked("the states of the state machines were not compared: " + secrets.Hide(err.Error()))
+		t.phases.Env.LeaveUnchecked("the states of the state machines were not compared: %s", secrets.Hide(err.Error()))
 	}
 	if call, found := evidence.BlockedMachine(t.result.Stacks); found {
 		t.recordMachine(machines.Observation{
