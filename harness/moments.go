@@ -22,8 +22,11 @@ import (
 // locate repeats a failed run in virtual time, and adds to its facts what the nodes did at the events that its cause
 // cites. It reports whether it has found any. It names nothing unless the second run has the same history.
 func (o RunOptions) locate(ctx context.Context, failed *results.Run) (isFound bool, err error) {
+	if !failed.Virtual {
+		return false, nil
+	}
 	suspects := reports.RunOf(failed).Suspects()
-	if !failed.Virtual || len(suspects) == 0 {
+	if len(suspects) == 0 {
 		return false, nil
 	}
 	dir := Directory(failed.Dir)

@@ -158,17 +158,21 @@ func (r *Run) minorityWrite() Cause {
 		mayLeadInProof := i < len(inProof) && role != "follower"
 		gaveWrongAnswer := alone && op.Node == wrong.Node
 		if role == "leader" || mayLeadInProof || gaveWrongAnswer {
-			said := statement.New(statement.Answer(op), op.Node, "acknowledged a write"+cutOff+",").Dated()
+			c, said := writeInMinority(op)
 			if i >= len(inProof) {
 				said = said.And(statement.Answer(op), ", but that write is not part of the proof")
 			}
-			return Cause{
-				Ground: LikelyPartitioned, At: op.Return,
-				Mechanism: evidence.CommitWithoutMajority, Node: op.Node,
-			}.saying(said).in(part(MajorityOfWrite, server, replication))
+			return c.saying(said)
 		}
 	}
 	return Cause{}
+}
+
+// writeInMinority returns the cause of a write that was acknowledged without a majority, and its first statement.
+func writeInMinority(op histories.Operation) (Cause, statement.Statement) {
+	c := Cause{Ground: LikelyPartitioned, At: op.Return, Mechanism: evidence.CommitWithoutMajority, Node: op.Node}
+	said := statement.New(statement.Answer(op), op.Node, "acknowledged a write"+cutOff+",").Dated()
+	return c.in(part(MajorityOfWrite, server, replication)), said
 }
 
 // staleRead returns the operation of the first violation that observed an overwritten value.
@@ -213,8 +217,7 @@ func (r *Run) unconfirmedRead(op histories.Operation) Cause {
 	answer := statement.Answer(op)
 	w, hasWrite := r.Timeline.DecisiveWrite(r.Violations[0])
 	if hasWrite && r.Timeline.ReportsUntil(op.Call)[op.Node].Role == "leader" {
-		stop := r.Timeline.StopAt(op.Node, w.Shown.Return)
-		if stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused {
+		if stop := r.pauseAt(op.Node, w.Shown.Return); stop != nil {
 			c.Ground = LikelyPaused
 			c.Place.Aspects |= LongPause
 			paused, _ := stop.Records()

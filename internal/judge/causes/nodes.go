@@ -95,10 +95,15 @@ func (r *Run) appliedAsLeader(odd string, diverged statement.Statement) Cause {
 	return Cause{}
 }
 
-func (r *Run) isPaused(node string, at time.Duration) bool {
-	stop := r.Timeline.StopAt(node, at)
-	return stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused
+// pauseAt returns the fault that keeps a node paused at a time, or nil if there is none.
+func (r *Run) pauseAt(node string, at time.Duration) *timeline.Fault {
+	if stop := r.Timeline.StopAt(node, at); stop != nil && r.Faults.Of(stop.Kind).Process == histories.ProcessPaused {
+		return stop
+	}
+	return nil
 }
+
+func (r *Run) isPaused(node string, at time.Duration) bool { return r.pauseAt(node, at) != nil }
 
 // answeredAlone returns a cause if a leader has acknowledged writes while it was cut off from every majority. That
 // breaks Raft directly, so it explains a wrong state or answer even if no proof has one of these writes.
@@ -115,12 +120,11 @@ func (r *Run) answeredAlone() Cause {
 		return Cause{}
 	}
 	first := writes[0]
-	said := statement.New(statement.Answer(first), first.Node, "acknowledged a write"+cutOff+",").Dated()
+	c, said := writeInMinority(first)
 	if own := lists.Filter(writes, func(op histories.Operation) bool { return op.Node == first.Node }); len(own) > 1 {
 		said = said.And(statement.Answer(own[len(own)-1]), fmt.Sprintf(", and %d more in the same way", len(own)-1))
 	}
-	c := Cause{Ground: LikelyPartitioned, At: first.Return, Mechanism: evidence.CommitWithoutMajority, Node: first.Node}
-	return c.saying(said).in(part(MajorityOfWrite, server, replication))
+	return c.saying(said)
 }
 
 // stall describes a cluster that did not serve, by its leaders and its files.

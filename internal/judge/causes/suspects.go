@@ -24,7 +24,8 @@ var (
 // These are the methods of the state machines of hashicorp/raft and dragonboat.
 var (
 	applyMethods    = []string{"Apply", "ApplyBatch", "Update"}
-	snapshotMethods = []string{"Restore", "RecoverFromSnapshot", "Persist", "SaveSnapshot", "Snapshot"}
+	restoreMethods  = []string{"Restore", "RecoverFromSnapshot"}
+	snapshotMethods = []string{"Persist", "SaveSnapshot", "Snapshot"}
 	namedMethod     = lazy.Compile(`\b(Apply|ApplyBatch|Update|Snapshot|Persist|Restore|SaveSnapshot|RecoverFromSnapshot)\b`)
 )
 
@@ -35,17 +36,17 @@ func (r *Run) Suspects(c Cause) []calls.Suspect {
 	until := min(own.noticed(), own.Timeline.End())
 	switch p := c.Place; {
 	case slices.Contains(ofAcknowledgements, p.Part):
-		return own.answerAt(calls.Acknowledgement, c.At)
+		return own.acknowledgementAt(c.At)
 	case slices.Contains(ofReads, p.Part):
-		return own.wrongAnswerAs()
+		return own.violatingAnswer()
 	case slices.Contains(ofSyncs, p.Part):
 		return own.unsyncedWrite(c)
 	case slices.Contains(ofRestores, p.Part):
-		suspects := callsOf(snapshotMethods, "", 0, until)
+		origin := ""
 		if c.Origin != nil {
-			suspects[0].Node, suspects[1].Node = c.Origin.Node, c.Origin.Node
+			origin = c.Origin.Node
 		}
-		return suspects
+		return append(callsOf(restoreMethods, origin, 0, until), callsOf(snapshotMethods, "", 0, until)...)
 	case p.Part == Determinism:
 		return callsOf(applyMethods, "", 0, until)
 	case p.Part == Stated && p.Layers[0] == stateMachine && c.At != Untimed:
@@ -53,7 +54,7 @@ func (r *Run) Suspects(c Cause) []calls.Suspect {
 	case c.Text != "" && p.Layers[0] != stateMachine && p.Layers[0] != sessions:
 		return nil
 	}
-	answers := own.wrongAnswerAs()
+	answers := own.violatingAnswer()
 	if len(answers) == 0 {
 		return nil
 	}
@@ -73,19 +74,19 @@ func answerTo(op histories.Operation, kind calls.Kind) []calls.Suspect {
 	return []calls.Suspect{{Kind: kind, Node: op.Node, From: op.Call, To: op.Return, Key: op.Key}}
 }
 
-// answerAt returns the acknowledgement that a client got at a time, if there was one.
-func (r *Run) answerAt(kind calls.Kind, at time.Duration) []calls.Suspect {
+// acknowledgementAt returns the acknowledgement that a client got at a time, if there was one.
+func (r *Run) acknowledgementAt(at time.Duration) []calls.Suspect {
 	found := r.Timeline.Completed(func(op histories.Operation) bool {
 		return op.Return == at && op.Type == histories.OK && needsQuorum(op)
 	})
 	if len(found) == 0 {
 		return nil
 	}
-	return answerTo(found[0], kind)
+	return answerTo(found[0], calls.Acknowledgement)
 }
 
-// wrongAnswerAs returns the answer that has completed the first violation.
-func (r *Run) wrongAnswerAs() []calls.Suspect {
+// violatingAnswer returns the answer that has completed the first violation.
+func (r *Run) violatingAnswer() []calls.Suspect {
 	if len(r.Violations) == 0 {
 		return nil
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/capsize-raft/capsize/internal/base/lists"
 )
 
 // A Moment is what a node did at a suspect event.
@@ -43,7 +45,7 @@ const maxFrames = 6
 // resolve is nil if they have no stacks.
 func (w *Watch) Moments(all []Call, resolve Resolver) (moments []Moment) {
 	for _, s := range w.Suspects {
-		needed := slices.DeleteFunc(slices.Clone(all), func(c Call) bool { return !s.needs(c.Action, c.Node, c.At) })
+		needed := lists.Filter(all, func(c Call) bool { return s.needs(c.Action, c.Node, c.At) })
 		var trail []Call
 		stackOf := resolve
 		switch {
@@ -100,8 +102,8 @@ func trailOfAnswer(calls []Call) []Call {
 	}
 	// A server such as that of gRPC starts a goroutine for each request.
 	reader := calls[request].Thread
-	isOfOther := func(c Call) bool { return c.Thread != reader && c.Parent != reader }
-	return append(slices.DeleteFunc(slices.Clone(calls[request:answer]), isOfOther), calls[answer])
+	isOfReader := func(c Call) bool { return c.Thread == reader || c.Parent == reader }
+	return append(lists.Filter(calls[request:answer], isOfReader), calls[answer])
 }
 
 func isAnswerTo(request Call) func(Call) bool {
